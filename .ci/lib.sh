@@ -83,7 +83,7 @@ install_debian() {
 # Installs what a stage needs to get packages from PyPI and npm.
 install_package_managers() {
   install_debian curl python3-venv
-  command -v npm >/dev/null || install_debian npm
+  [ "$(node --print 'parseInt(process.versions.node) >= 26')" = true ] || skip "this needs Node.js 26 or newer, with npm"
 }
 
 # install_conda PACKAGE VERSION: installs a package from conda-forge into $tools/PACKAGE-VERSION, unless it is there.

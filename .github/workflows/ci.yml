@@ -47,10 +47,11 @@ jobs:
       - name: Build a Debian image
         run: |
           docker build --tag ci - <<'IMAGE'
-          FROM rust:1.95.0-bookworm
+          FROM rust:1.100.1-bookworm
           COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+          COPY --from=node:26-bookworm /usr/local/ /usr/local/
           ENV DEBIAN_FRONTEND=noninteractive
-          RUN rustup component add clippy rustfmt && apt-get update && apt-get install -y --no-install-recommends python3-venv npm
+          RUN rustup component add clippy rustfmt && apt-get update && apt-get install -y --no-install-recommends python3-venv
           IMAGE
       # Docker's default seccomp profile forbids the fixed addresses that the tests of in-process services need.
       # Slow stages also mount file systems, some on new loop devices. They never run for a pull request.

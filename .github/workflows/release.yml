@@ -8,7 +8,7 @@ jobs:
   build:
     runs-on: ubuntu-24.04
     # The binaries need a glibc as new as this image's.
-    container: rust:1.95.0-bookworm
+    container: rust:1.100.1-bookworm
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2

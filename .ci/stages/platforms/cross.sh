@@ -8,10 +8,10 @@ squall=${SQUALL_BINARY:-}
 [ -n "$squall" ] || build_release
 install_debian gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user python3-pip
 
-rust=$tools/rust-cross-1.96
+rust=$tools/rust-cross-1.100
 compgen -G "$rust/conda-meta/rust-src-*.json" >/dev/null ||
-  micromamba create --yes --quiet --prefix "$rust" --channel conda-forge {rust,rust-src,rust-std-aarch64-apple-darwin}=1.96 ||
-  skip "cannot install Rust 1.96 with micromamba"
+  micromamba create --yes --quiet --prefix "$rust" --channel conda-forge {rust,rust-src,rust-std-aarch64-apple-darwin}=1.100 ||
+  skip "cannot install Rust 1.100 with micromamba"
 zig=$tools/zig-0.15.2/ziglang
 [ -x "$zig/zig" ] || /usr/bin/python3 -m pip install --quiet --target "${zig%/*}" ziglang==0.15.2 || skip "cannot install Zig"
 llvm=$rust/lib/rustlib/x86_64-unknown-linux-gnu/bin

@@ -67,6 +67,10 @@ impl Tls {
         for certificate in certificates(files.ca.as_ref().unwrap_or(&files.cert))? {
             roots.add(certificate)?;
         }
+        #[expect(
+            deprecated,
+            reason = "ring lacks post-quantum algorithms, but builds much faster than aws-lc"
+        )]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let server = ServerConfig::builder_with_provider(provider.clone())
             .with_safe_default_protocol_versions()?;

@@ -170,6 +170,10 @@ fn post(
     roots
         .add(CertificateDer::from_pem_file(ca).unwrap())
         .unwrap();
+    #[expect(
+        deprecated,
+        reason = "ring lacks post-quantum algorithms, but builds much faster than aws-lc"
+    )]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()

@@ -28,7 +28,7 @@ struct State {
 }
 
 /// The wakers to wake for one notification. There are usually only a few.
-type Woken = SmallVec<[Waker; 4]>;
+type Woken = SmallVec<Waker, 4>;
 
 impl State {
     fn register(&mut self, id: u64, waker: &Waker) {

@@ -50,7 +50,7 @@ fn a_known_stale_read_without_a_place_covers_no_lost_write_and_no_other_scenario
     let project = Project::with_program(include_str!("known_limits/store.c"));
     project.system("args: [early]");
     project.write("squall.toml", "format = 1\nsystem = 'system.yaml'\n");
-    let keys = "cluster: { nodes: 1 }\nworkloads: [register: { clients: 1, keys: 2, think: 50ms }]\n\
+    let keys = "cluster: { nodes: 1 }\nworkloads: [register: { clients: 1, keys: 1, think: 50ms }]\n\
         faults: [{ at: 500ms, kill: { target: n1, restart_after: 50ms } }]";
     project.scenario(3, &[keys]);
     mark(&project, ids(&sweep(&project, "s.yaml --count 3"))[0]);
@@ -64,11 +64,11 @@ fn a_known_stale_read_without_a_place_covers_no_lost_write_and_no_other_scenario
         &["covers only the scenario s"],
     );
 
-    // The client soon overwrites both keys, so only a rerun proves the loss. It does so in the
-    // seeds whose recovery writes another key.
+    // The client soon overwrites the key, so only a rerun proves the loss.
     project.system("args: [forgetful]");
     let note = "covers only a stale-read, and this is a lost-write";
-    project.expect("sweep s.yaml --count 12", 1, &[note]);
+    project.expect("sweep s.yaml --count 3", 1, &[note]);
+    assert_eq!(sweep(&project, "s.yaml --count 6")["known_runs"], 0);
     let records = fs::read_to_string(project.path().join("reports/latest/records.jsonl")).unwrap();
     assert!(!records.contains(r#""kind":"lost-write""#), "{records}");
 
@@ -82,7 +82,8 @@ fn a_known_stale_read_without_a_place_covers_no_lost_write_and_no_other_scenario
     mark(&project, ids(&sweep(&project, "late.yaml --count 3"))[0]);
     assert_known(&sweep(&project, "late.yaml --seeds 100..103"));
     project.system("args: [forgetful]");
-    project.expect("sweep late.yaml --count 12", 1, &[note]);
+    project.expect("sweep late.yaml --count 3", 1, &[note]);
+    assert_eq!(sweep(&project, "late.yaml --count 6")["known_runs"], 0);
 
     mark_as_released(
         &project,

@@ -64,6 +64,10 @@ fn a_regression_with_other_arguments_is_open() {
     let edit = format!("sed -i 's/^system_file.*/{key}/' scenarios/regressions/lost.yaml");
     let passed = "lost: the regression passed";
     project.expect(&format!("{edit}; {TEST} -- ./t -v"), 0, passed);
+
+    // Another program may have its own command, but a renamed one must not lose its regressions.
+    project.expect(&format!("cp t other; {TEST} -- ./other"), 0, "");
+    project.expect(&format!("rm t; {TEST} -- ./other"), 4, "no longer exists");
 }
 
 #[test]

@@ -20,16 +20,22 @@ macro_rules! id {
 
 id!(
     /// The id of a node in the cluster under test, starting at 1.
-    NodeId, u32, "n"
+    NodeId,
+    u32,
+    "n"
 );
 id!(
     /// The id of a client, starting at 1.
-    ClientId, u32, "c"
+    ClientId,
+    u32,
+    "c"
 );
 id!(
     /// The id of an operation, unique within its history. Ids start at 1 and follow invocation
     /// order.
-    OpId, u64, "op"
+    OpId,
+    u64,
+    "op"
 );
 
 impl NodeId {

@@ -65,6 +65,7 @@ fn reset_std_exit_guard() {
 // SAFETY: this has libc's signature, apart from unwinding, which the module docs explain.
 #[unsafe(no_mangle)]
 #[inline(never)]
+#[expect(invalid_runtime_symbol_definitions, reason = "it must unwind")]
 unsafe extern "C-unwind" fn exit(code: c_int) -> ! {
     if is_inside_node() {
         reset_std_exit_guard();

@@ -38,21 +38,27 @@ unsafe fn reject_path(call: &str, path: *const c_char) -> Option<c_int> {
 /// For a function such as `openat`, the name of its directory parameter is given in parentheses.
 macro_rules! guard_open_calls {
     ($($name:ident ($($at:ident)?)),*) => {$(
-        // SAFETY: this has libc's signature. libc reads `mode` only if `flags` requires one.
+        // SAFETY: this has libc's signature.
         #[unsafe(no_mangle)]
         #[inline(never)]
         unsafe extern "C" fn $name(
             $($at: c_int,)?
             path: *const c_char,
             flags: c_int,
-            mode: mode_t,
+            mut rest: ...
         ) -> c_int {
             // SAFETY: the caller passes null or a C string.
             if let Some(failed) = unsafe { reject_path(stringify!($name), path) } {
                 return failed;
             }
+            let creates = flags & libc::O_CREAT != 0 || flags & libc::O_TMPFILE == libc::O_TMPFILE;
+            // SAFETY: the caller passes a mode with these flags.
+            let mode: mode_t = if creates { unsafe { rest.next_arg() } } else { 0 };
+            let own: unsafe extern "C" fn($($at: c_int,)? *const c_char, c_int, ...) -> c_int = $name;
+            let name = concat!(stringify!($name), "\0").as_bytes();
+            let name = CStr::from_bytes_with_nul(name).expect("an identifier has no NUL");
             // SAFETY: the caller meets the requirements of libc's function.
-            unsafe { call_real!($name($($at,)? path, flags, mode)) }
+            unsafe { crate::real::real(name, own)($($at,)? path, flags, mode) }
         }
     )*};
 }

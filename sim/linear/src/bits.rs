@@ -114,7 +114,7 @@ pub(crate) fn ones(at: usize, mut word: u64) -> impl Iterator<Item = u32> {
 /// inputs and unknown outcomes. Stored as `(class, count)` pairs sorted by class, without zero
 /// counts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Counts(SmallVec<[(u32, u32); 3]>);
+pub(crate) struct Counts(SmallVec<(u32, u32), 3>);
 
 impl Counts {
     pub(crate) fn get(&self, class: usize) -> u32 {

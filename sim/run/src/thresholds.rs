@@ -226,3 +226,6 @@ pub(crate) const INVARIANT_KEYS_MAX: usize = 100_000;
 
 /// The number of recent log indexes at which a run compares the parts of the replicas' states.
 pub(crate) const COMPARED_INDEXES_MAX: usize = 20_000;
+
+/// The time in which a restarted service may load its data, in a run that does not test its recovery.
+pub(crate) const PAUSE_BEFORE_READING_BACK: Duration = Duration::from_secs(10);

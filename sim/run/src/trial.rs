@@ -45,6 +45,9 @@ pub struct Trial {
     pub is_serial: bool,
     /// If true, the run only tries each command of the load.
     pub is_dry_run: bool,
+    /// The time from which the clients start no operation. The run then has no test of the recovery,
+    /// which writes, and ends with final reads that follow the heal after a pause.
+    pub load_ends: Option<SimTime>,
     /// The changes to the plan's `resend` section.
     pub control: Control,
 }
@@ -60,6 +63,7 @@ pub(crate) static NO_TRIAL: Trial = Trial {
     stop: None,
     is_serial: false,
     is_dry_run: false,
+    load_ends: None,
     control: Control {
         order: None,
         is_patient: false,

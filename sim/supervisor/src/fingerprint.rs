@@ -6,6 +6,7 @@ use crate::{
     program::Program,
     script::{Entry, SCRIPT_PATH},
 };
+use digest_io::IoWrapper;
 use elf::{ElfStream, abi, endian::AnyEndian, string_table::StringTable};
 use sha2::{Digest, Sha256};
 use std::{
@@ -138,14 +139,14 @@ pub(crate) fn hash(file: &Path) -> String {
     static KNOWN: Mutex<BTreeMap<Version, String>> = Mutex::new(BTreeMap::new());
     let known = || KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     let compute = || -> io::Result<String> {
-        let (mut file, mut hasher) = (host::open(file)?, Sha256::new());
+        let (mut file, mut hasher) = (host::open(file)?, IoWrapper(Sha256::new()));
         let it = file.metadata()?;
         let version = (it.dev(), it.ino(), it.size(), it.ctime(), it.ctime_nsec());
         if let Some(hash) = known().get(&version) {
             return Ok(hash.clone());
         }
         io::copy(&mut file, &mut hasher)?;
-        let hash = format!("sha256:{}", hex::encode(hasher.finalize()));
+        let hash = format!("sha256:{}", hex::encode(hasher.0.finalize()));
         known().extend((it.size() >= REMEMBERED_SIZE).then(|| (version, hash.clone())));
         Ok(hash)
     };

@@ -32,7 +32,7 @@ fn split_name(text: &str) -> Option<(&str, &str)> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "_-.".contains(c);
     let (name, rest) = text.split_at(text.find(|c| !is_allowed(c))?);
     let is_name = name.starts_with(|c: char| c.is_ascii_alphabetic());
-    Some((name, rest.strip_prefix('}')?)).filter(|_| is_name)
+    is_name.then_some((name, rest.strip_prefix('}')?))
 }
 
 impl Template {

@@ -100,7 +100,7 @@ impl TestImage {
 
     /// Writes an archive in which the image is called `name`, and returns the image's digest.
     pub fn write(&self, archive: &Path, name: &str) -> String {
-        let digest = |bytes: &[u8]| format!("sha256:{:x}", Sha256::digest(bytes));
+        let digest = |bytes: &[u8]| format!("sha256:{}", hex::encode(Sha256::digest(bytes)));
         let mut layer = Builder::new(Vec::new());
         for (path, (header, contents)) in &self.entries {
             layer

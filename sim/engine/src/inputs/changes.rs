@@ -312,7 +312,7 @@ impl EnvironmentMismatch {
         observed: Changes,
     ) -> Option<EnvironmentMismatch> {
         // Without binaries, the files that they read are irrelevant.
-        let observed = Some(observed).filter(|_| !current.is_empty());
+        let observed = (!current.is_empty()).then_some(observed);
         let changes = observed
             .unwrap_or_default()
             .with_environments(&saved, &current);

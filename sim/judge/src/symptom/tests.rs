@@ -173,7 +173,7 @@ impl Builder<'_> {
             LostWrite => {
                 let (write, first) = (self.write(ok, 0, false), self.read(false));
                 let last = self.read(false);
-                let first = Some(first).filter(|_| self.model != "unordered-queue");
+                let first = (self.model != "unordered-queue").then_some(first);
                 [write, last].into_iter().chain(first).collect()
             }
             StaleRead | StaleOrLost => {

@@ -54,7 +54,7 @@ pub(super) struct Event<'t> {
     /// Whether a missing result is an error. Only Jepsen's fields define it as nil.
     pub(super) result_is_required: bool,
     /// The names of unrecognized fields whose value is not nil.
-    pub(super) unknown: SmallVec<[Cow<'t, str>; 2]>,
+    pub(super) unknown: SmallVec<Cow<'t, str>, 2>,
 }
 
 /// Returns whether a process name is that of Jepsen's fault injector.

@@ -17,7 +17,7 @@ pub(super) use run::run_page_detailed;
 use super::{Format, RunsWriter, SavedFiles, svg};
 use crate::FailureSummary;
 use base64::{Engine, prelude::BASE64_STANDARD};
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use sha2::{Digest, Sha256};
 
 pub(super) const FORMAT: Format = Format {
@@ -62,7 +62,7 @@ fn format_date(at: u64) -> String {
 
 /// Wraps `body` in an HTML document whose content security policy has `scripts` as its
 /// `script-src`.
-fn page(title: &str, scripts: &str, body: &Markup) -> String {
+fn page(title: &str, scripts: &str, body: &Html) -> String {
     let policy = format!(
         "default-src 'none'; base-uri 'none'; form-action 'none'; style-src {}; script-src \
          {scripts}",
@@ -76,7 +76,7 @@ fn page(title: &str, scripts: &str, body: &Markup) -> String {
                 meta http-equiv="Content-Security-Policy" content=(policy);
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { (title) }
-                style { (PreEscaped(STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) }
             }
             body { (body) }
         }
@@ -85,7 +85,7 @@ fn page(title: &str, scripts: &str, body: &Markup) -> String {
 }
 
 /// Renders a statement about what a pass rests on.
-fn remark(heading: &str, details: &[String]) -> Markup {
+fn remark(heading: &str, details: &[String]) -> Html {
     html! {
         p { (heading) }
         @if !details.is_empty() { ul { @for line in details { li { (line) } } } }

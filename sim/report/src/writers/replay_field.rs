@@ -4,7 +4,7 @@
 //! field is rendered again when a run moves. Its delimiters are the same in all releases.
 
 use crate::{CommandLine, plain::flat};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 const LABEL: &str = "replay      ";
 
@@ -14,7 +14,7 @@ pub(super) fn line(command: &str) -> String {
 }
 
 /// Renders the field as an HTML element.
-pub(super) fn element(command: &str) -> Markup {
+pub(super) fn element(command: &str) -> Html {
     html! { code id="replay" { (flat(command)) } }
 }
 
@@ -40,7 +40,9 @@ mod tests {
     fn only_the_field_changes() {
         let (old, new) = ("squall replay old", CommandLine::replay("a <b>"));
         let text = |command: &str| format!("n1 read {old}\n{}", line(command));
-        let page = |command: &str| html! { (maud::DOCTYPE) (element(command)) code { (old) } }.0;
+        let page = |command: &str| {
+            html! { (maud::DOCTYPE) (element(command)) code { (old) } }.into_string()
+        };
         let expected = new.to_string();
         assert_eq!(with_replay_command(&text(old), &new), Some(text(&expected)));
         assert_eq!(with_replay_command(&page(old), &new), Some(page(&expected)));

@@ -8,7 +8,7 @@ use crate::{
     plain::{one_line, xml},
     states::{client_lanes, labelled, node_lanes},
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use squall_history::{Entry, SimTime};
 use squall_judge::{Verdict, Witness};
 use squall_linear::Lanes;
@@ -71,7 +71,7 @@ fn marks(lane: &str) -> Vec<(usize, usize, char)> {
 }
 
 /// Renders the run as an SVG element that a page can embed.
-pub(super) fn picture(report: &RunReport, history: &[Entry], names: &NodeNames) -> Markup {
+pub(super) fn picture(report: &RunReport, history: &[Entry], names: &NodeNames) -> Html {
     let (first, last) = (
         SimTime(0),
         history.last().map_or(SimTime(1), |entry| entry.t),

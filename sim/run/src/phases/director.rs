@@ -35,7 +35,7 @@ use crate::{
     },
     requests,
     service_events::FinalReadPlan,
-    thresholds::FINAL_OPS_FACTOR,
+    thresholds::{FINAL_OPS_FACTOR, PAUSE_BEFORE_READING_BACK},
 };
 use futures_util::FutureExt as _;
 use squall_effect::Party;
@@ -133,11 +133,14 @@ impl Director {
                 quorum,
                 ..
             } = &self.interpreter;
-            with_background(
+            let faults = with_background(
                 Faults::new(&self.interpreter, &self.calls).run(),
                 quorum.record_periods(context, membership, damage),
-            )
-            .await;
+            );
+            if let Some(end) = context.trial().load_ends {
+                return self.read_back(faults, end, &healer, driver).await;
+            }
+            faults.await;
             quorum.note_exemption(context);
             let healed = healer.heal().await;
             healer
@@ -276,6 +279,33 @@ impl Director {
         }
         self.interpreter.clients.begin(driver.clone());
         driver
+    }
+
+    /// Runs the `faults` with a load that stops at `end`, and then only reads.
+    async fn read_back(
+        &self,
+        faults: impl Future<Output = ()>,
+        end: SimTime,
+        healer: &Healer<'_>,
+        driver: Driver<SimEnv>,
+    ) {
+        let context = &self.context;
+        let stop = async {
+            context.machine.sleep_until(end).await;
+            driver.stop();
+        };
+        with_background(faults, stop).await;
+        driver.stop();
+        let healed = healer.heal().await;
+        let read = async {
+            context.sleep(PAUSE_BEFORE_READING_BACK).await;
+            context.record(EntryKind::FinalReads);
+            let reads = driver.final_read_plan(timeouts::slack(&context.plan));
+            let deadline = healer.recovery_deadline(healed);
+            let until = deadline.max(context.now() + driver.read_grace());
+            self.final_reads(&driver, reads, until).await;
+        };
+        healer.with_restarts(read).await;
     }
 
     async fn after_the_heal(&self, healer: &Healer<'_>, driver: Driver<SimEnv>, healed: SimTime) {

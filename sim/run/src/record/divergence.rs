@@ -118,7 +118,7 @@ pub(crate) fn first_difference(
         },
     };
     Some(StateDifference {
-        part: None,
+        part: part_at(&path),
         name: if path.is_empty() {
             "the state".to_string()
         } else {
@@ -129,6 +129,15 @@ pub(crate) fn first_difference(
         later: held(other_node, values[1]),
         is_from_snapshot: false,
     })
+}
+
+/// Returns the name of the service's own top-level key in `path`. It has no digits, since those of a
+/// data key vary with the seed.
+fn part_at(path: &[String]) -> Option<String> {
+    let key = path.iter().find(|key| *key != "state")?;
+    let words = key.split(|letter: char| !letter.is_ascii_alphabetic());
+    let words = Vec::from_iter(words.filter(|word| !word.is_empty()));
+    (!words.is_empty()).then(|| words.join("-").to_lowercase())
 }
 
 #[cfg(test)]
@@ -162,6 +171,17 @@ mod tests {
         let named = "at index 5, keys was 1 on n1, but is 2 on n3";
         assert_eq!(compare(3, 0, 5, [1, 2]).as_deref(), Some(named));
         assert_eq!(compare(3, 0, 6, [0, 0]), None);
+    }
+
+    #[test]
+    fn final_differences_below_different_keys_have_different_parts() {
+        let part = |other: Value| {
+            let own = json!({ "state": { "open_locks": { "a": 1 }, "k12": 2 } });
+            let states = [(NodeId(1), own), (NodeId(2), json!({ "state": other }))];
+            first_difference(7, &states.into()).unwrap().part.unwrap()
+        };
+        assert_eq!(part(json!({ "open_locks": {}, "k12": 2 })), "open-locks");
+        assert_eq!(part(json!({ "open_locks": { "a": 1 }, "k12": 3 })), "k");
     }
 
     #[test]

@@ -51,7 +51,7 @@ impl Kind for Pause {
 
 impl Draw for Pause {
     fn limit_to(&mut self, process: ProcessTarget) {
-        self.process = Some(process).filter(|_| !self.target.includes_clients());
+        self.process = (!self.target.includes_clients()).then_some(process);
     }
 
     fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {

@@ -6,7 +6,7 @@ use crate::{
     faults,
     language::{Part, is_consistent},
     model::{
-        ClientOptions, Cluster, Growth, Network, Nodes, RunBounds, ScheduledFault, Sticky, When,
+        ClientOptions, Cluster, Growth, Network, Nodes, RunBounds, ScheduledFault, Sticky,
         WrittenPlan, prune_zones,
     },
     plan::Plan,
@@ -15,7 +15,7 @@ use crate::{
     workloads::{Script, ScriptOp, Workload},
 };
 use squall_history::NodeId;
-use std::{collections::BTreeMap, time::Duration};
+use std::collections::BTreeMap;
 
 /// Edits that simplify the cluster's settings. The first edit resets every setting except the
 /// cluster size. Each of the other edits changes one setting.
@@ -142,20 +142,6 @@ pub fn with_faults(plan: &Plan, keep: impl Fn(usize) -> bool) -> Option<Plan> {
     scenario
         .faults
         .retain(|_| indices.next().is_some_and(&keep));
-    Plan::try_from(validated(scenario)?).ok()
-}
-
-/// Returns a plan whose clients are idle during `period`, and whose faults end with it.
-pub fn idle_between(plan: &Plan, period: std::ops::Range<Duration>) -> Option<Plan> {
-    let (at, rest) = (period.start, period.end.checked_sub(period.start)?);
-    let mut scenario = plan.clone().into_written();
-    scenario.duration = period.end;
-    scenario.faults.push(ScheduledFault {
-        id: Some("idle-until-the-end".to_string()),
-        bind: None,
-        when: When::At(at),
-        fault: faults::idle(rest),
-    });
     Plan::try_from(validated(scenario)?).ok()
 }
 

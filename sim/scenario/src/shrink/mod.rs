@@ -39,7 +39,7 @@ mod times;
 mod warm_up;
 
 use crate::{model::When, plan::Plan};
-pub use edits::{idle_between, with_faults};
+pub use edits::with_faults;
 pub use oracle::{FailingRun, Oracle, PlanSize, Steadier};
 use shrinker::Shrinker;
 pub use shrinker::{is_expensive, variations};

@@ -50,8 +50,8 @@ fn image_in(dir: &Path) -> Arc<Image> {
     };
     fs::copy(linked("users", &["-static"]), dir.join("users")).unwrap();
     tar(&["layer", "users"]);
-    let digest = Sha256::digest(fs::read(dir.join("layer")).unwrap());
-    let layers = format!(r#"{{"type":"layers","diff_ids":["sha256:{digest:x}"]}}"#);
+    let digest = hex::encode(Sha256::digest(fs::read(dir.join("layer")).unwrap()));
+    let layers = format!(r#"{{"type":"layers","diff_ids":["sha256:{digest}"]}}"#);
     let config = format!(r#"{{"os":"linux","architecture":"amd64","rootfs":{layers}}}"#);
     let manifest = r#"[{"Config":"config.json","Layers":["layer"]}]"#;
     fs::write(dir.join("config.json"), config).unwrap();

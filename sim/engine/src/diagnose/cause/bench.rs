@@ -119,7 +119,8 @@ impl<'a> Bench<'a> {
         Ok(self.observe(experiment)?.fails())
     }
 
-    fn execute(
+    /// Runs `experiment` to answer `question`.
+    pub(super) fn execute(
         &mut self,
         mut experiment: Experiment,
         question: Question,

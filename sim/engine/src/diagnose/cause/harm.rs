@@ -5,15 +5,17 @@ use super::{
     jobs::Question,
     signature::{class_of, without},
 };
-use crate::lab::series::Halt;
+use crate::lab::{change::Change, experiment::Experiment, series::Halt};
 use squall_collections::Collect;
+use squall_history::SimTime;
 use squall_judge::SymptomKind;
 use squall_report::{Cause, Place, RunFinding, RunResult, Severity};
-use squall_scenario::{Plan, shrink::idle_between};
-use std::{collections::BTreeSet, time::Duration};
+use squall_run::Trial;
+use squall_scenario::Plan;
+use std::collections::BTreeSet;
 
-/// The time for which a rerun lets the service recover before its final reads.
-const RECOVERY: Duration = Duration::from_secs(10);
+/// The time by which a rerun's load stops before a read ends, so that its client starts nothing else.
+const LEAD_S: f64 = 0.002;
 
 /// Adds the severity to the `cause` of `finding`, if that is a missed write without a place. The final
 /// reads of a rerun decide. They come later, and no client overwrites what was missed.
@@ -26,20 +28,23 @@ pub(super) fn test_severity(
     if !cause.signature.place.iter().any(Place::is_by_faults) {
         return Ok(());
     }
-    let at = |at_s: f64| Duration::from_millis((at_s * 1e3).round() as u64).min(plan.duration);
-    let stop = match finding.symptom.as_ref().map(|symptom| symptom.kind) {
-        Some(SymptomKind::StaleOrLost) => finding.at_s.map(at),
-        Some(SymptomKind::LostWrite | SymptomKind::UndoneWrite) => Some(plan.duration),
-        _ => None,
+    let symptom = finding.symptom.as_ref().map(|symptom| symptom.kind);
+    let end_s = match (symptom, finding.at_s) {
+        (Some(SymptomKind::StaleOrLost), Some(at_s)) => at_s - LEAD_S,
+        (Some(SymptomKind::LostWrite | SymptomKind::UndoneWrite), _) => plan.duration.as_secs_f64(),
+        _ => return Ok(()),
     };
-    if let Some(idle) = stop.and_then(|stop| idle_between(plan, stop..plan.duration + RECOVERY)) {
-        let violations = &bench.query(&idle, Question::Violations)?.violations;
-        let worst = violations.iter().filter_map(RunFinding::severity).max();
-        // A rerun that passes has delayed the final reads that were stale.
-        let has_delayed_reads = finding.at_s.map(at) == Some(plan.duration);
-        let is_cured = violations.is_empty() && has_delayed_reads;
-        cause.severity = worst.or(is_cured.then_some(Severity::StaleRead));
-    }
+    let trial = Trial {
+        load_ends: Some(SimTime((end_s * 1e9) as u64)),
+        ..Trial::default()
+    };
+    let rerun = Experiment {
+        plan: plan.clone(),
+        change: Change::default().with_trial(trial),
+    };
+    let violations = &bench.execute(rerun, Question::Violations)?.violations;
+    let worst = violations.iter().filter_map(RunFinding::severity).max();
+    cause.severity = worst.or(Some(Severity::StaleRead));
     Ok(())
 }
 

@@ -168,7 +168,7 @@ fn fork_for_each_request(socket: &mut Socket, systems: &Systems) -> Result<Optio
         if child == 0 {
             die_with_parent();
             // The server may have died before `die_with_parent` took effect.
-            return Ok(Some(request).filter(|_| getppid() == Some(server)));
+            return Ok((getppid() == Some(server)).then_some(request));
         }
         let child = Pid::from_raw(child.max(0));
         let child = child.ok_or_else(|| socket_error(io::Error::last_os_error()))?;

@@ -12,6 +12,7 @@ use crate::{
     run::{CheckedRun, Recording, run_changed},
     violation::{Failure, Selection, Target},
 };
+use digest_io::IoWrapper;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use squall_history::History;
@@ -139,11 +140,11 @@ impl OwnRun {
             let calls = tempfile::NamedTempFile::new()?;
             recording.write_calls(calls.path())?;
             let pack = &checked.pack;
-            let mut hasher = Sha256::new();
+            let mut hasher = IoWrapper(Sha256::new());
             let environment = inputs::environment(std::iter::once(pack));
             serde_json::to_writer(&mut hasher, &(&checked.run.digest, environment))?;
             io::copy(&mut fs::File::open(calls.path())?, &mut hasher)?;
-            Ok(hex::encode(hasher.finalize()))
+            Ok(hex::encode(hasher.0.finalize()))
         };
         OwnRun {
             observed: observe().ok(),

@@ -8,7 +8,7 @@ mod scenarios;
 mod variables;
 
 use super::{
-    omissions::{Kept, Omission},
+    omissions::{Kept, LABEL_MAX, Omission},
     options::{RACE_DIVISOR, TestCommand},
     runner::Runner,
     toolchain::{Program, Wanted},
@@ -185,7 +185,7 @@ impl TestCommand {
             .label()
             .replace(|c: char| !c.is_ascii_alphanumeric(), "-");
         format!(
-            "{:.32}-{:06x}",
+            "{:.LABEL_MAX$}-{:06x}",
             label.trim_start_matches('-'),
             seed_from_text(&format!("{key}{}", self.cpu_model.as_deref().unwrap_or(""))) >> 16
         )

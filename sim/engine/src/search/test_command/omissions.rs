@@ -1,13 +1,20 @@
 //! The checks and regressions that belong to a command, but that Squall has not run.
 
 use crate::{
-    Error, input,
+    Error, input, project,
     scenario::{find_files, recorded_system_file},
     search::sweep::{owner::tested_program, selection::regressions_dir},
 };
 use squall_report::{TestRow, TestVerdict};
 use squall_scenario::top_level_text;
 use std::path::Path;
+use walkdir::{DirEntry, WalkDir};
+
+/// The most characters of a program's name in that of its system file.
+pub(super) const LABEL_MAX: usize = 32;
+
+/// The most entries of a project that are searched for a program.
+const ENTRIES_MAX: usize = 50_000;
 
 /// Something that was left out. It gets an `unknown` row.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -86,18 +93,24 @@ impl Kept {
         })
     }
 
-    /// Returns an omission if this regression is for the same program as the system named `system`.
+    /// Returns an omission if this regression is for the same program as the system named `system`, or
+    /// for one that no longer exists.
     pub(super) fn omission_from(&self, system: &str) -> Option<Omission> {
-        if tested_program(&self.system)? != tested_program(system)? {
+        let program = tested_program(&self.system)?;
+        let difference = if program == tested_program(system)? {
+            "with other arguments".to_string()
+        } else if self.has_program(program) {
             return None;
-        }
+        } else {
+            format!("for the program `{program}`, which no longer exists")
+        };
         let build = if self.system.ends_with("-race") {
             "-race"
         } else {
             ""
         };
         let reason = format!(
-            "the regression was kept with other arguments, and did not run. To run it with these, \
+            "the regression was kept {difference}, and did not run. To run it with this command, \
              write `system_file: {system}{build}` in {}",
             self.file
         );
@@ -105,5 +118,29 @@ impl Kept {
             test: self.test.clone(),
             ..Omission::new(&self.name, reason)
         })
+    }
+
+    /// Returns whether another command may run `program`: `PATH` has it, or a file or a directory of the
+    /// project has its name.
+    fn has_program(&self, program: &str) -> bool {
+        let letters = |name: &str| {
+            name.to_lowercase()
+                .replace(|c: char| !c.is_alphanumeric(), "")
+        };
+        let wanted = letters(program);
+        let is_own = |entry: &DirEntry| {
+            let is_foreign = [".git", "reports", "scenarios", "node_modules"];
+            entry.depth() == 0 || !is_foreign.iter().any(|name| entry.file_name() == *name)
+        };
+        let entries = WalkDir::new(project::path(".")).into_iter();
+        let mut entries = entries.filter_entry(is_own).flatten().take(ENTRIES_MAX);
+        let is_program = |entry: DirEntry| {
+            let name = entry.file_name().to_string_lossy();
+            // The build of a test names it after its source file, or its directory.
+            let stem = name.split_once('.').filter(|_| self.test.is_some());
+            let found = letters(stem.map_or(&name, |(stem, _)| stem));
+            found == wanted || (program.len() == LABEL_MAX && found.starts_with(&wanted))
+        };
+        which::which(program).is_ok() || entries.any(is_program)
     }
 }

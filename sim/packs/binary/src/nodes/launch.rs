@@ -13,6 +13,7 @@ use crate::{
     suite::test_environment::TestEnvironment,
     template::{Template, Values},
 };
+use digest_io::IoWrapper;
 use sha2::{Digest, Sha256};
 use squall_history::{Dependency, DependencyKind};
 use squall_machine::{DiskGuarantees, Process};
@@ -324,13 +325,13 @@ impl Launch {
         let mut all = squall_supervisor::fingerprint(&self.program);
         all.extend(self.environment.iter().flat_map(TestEnvironment::checksums));
         for (key, path) in script.chain(named).filter(|(_, path)| host::is_file(path)) {
-            let mut hasher = Sha256::new();
+            let mut hasher = IoWrapper(Sha256::new());
             let file = host::open(&path);
             if file
                 .and_then(|mut file| std::io::copy(&mut file, &mut hasher))
                 .is_ok()
             {
-                all.insert(key, format!("sha256:{}", hex::encode(hasher.finalize())));
+                all.insert(key, format!("sha256:{}", hex::encode(hasher.0.finalize())));
             }
         }
         let typed = |(part, value): (String, String)| {

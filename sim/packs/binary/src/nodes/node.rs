@@ -581,7 +581,7 @@ async fn finish(
         is_success,
         is_explained,
         has_failed_volume: progress.monitor.has_failed_volume(nature),
-        restart: Some(kind.restart).filter(|_| !has_timed_out),
+        restart: (!has_timed_out).then_some(kind.restart),
     };
     let conclusion = conclude(&cause, circumstances);
     let missing_call = startup::fatal_call(progress.unavailable.names(), &last_words);

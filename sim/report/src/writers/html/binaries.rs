@@ -5,7 +5,7 @@ use crate::{
     plain::{count, flat, one_line},
     stacks::{StackLimits, format_stacks, title},
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use squall_history::{Party, SimTime};
 use squall_wire::TraceEvent;
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ const LINE_MAX: usize = 600;
 
 /// Renders each node's output. Long output is cut to the lines around `violation`, or else to the
 /// last lines.
-pub(super) fn output(details: &BinaryDetails, violation: Option<SimTime>) -> Markup {
+pub(super) fn output(details: &BinaryDetails, violation: Option<SimTime>) -> Html {
     let mut by_node: BTreeMap<Party, Vec<&TraceEvent>> = BTreeMap::new();
     for line in &details.output {
         by_node.entry(line.from).or_default().push(line);
@@ -36,7 +36,7 @@ pub(super) fn output(details: &BinaryDetails, violation: Option<SimTime>) -> Mar
     }
 }
 
-fn node_output(node: Party, details: &BinaryDetails, lines: &[&TraceEvent], at: SimTime) -> Markup {
+fn node_output(node: Party, details: &BinaryDetails, lines: &[&TraceEvent], at: SimTime) -> Html {
     let split = lines.partition_point(|line| line.at <= at);
     let end = (split + LINES_AFTER).max(LINES_MAX).min(lines.len());
     let start = end.saturating_sub(LINES_MAX);
@@ -67,7 +67,7 @@ fn node_output(node: Party, details: &BinaryDetails, lines: &[&TraceEvent], at: 
 }
 
 /// Renders the stacks of each program. Only the first is expanded.
-pub(super) fn stacks(details: &BinaryDetails) -> Markup {
+pub(super) fn stacks(details: &BinaryDetails) -> Html {
     html! {
         @if !details.stacks.is_empty() {
             section {
@@ -85,7 +85,7 @@ pub(super) fn stacks(details: &BinaryDetails) -> Markup {
 }
 
 /// Renders the hashes and versions on which the runs depend.
-pub(super) fn environment(environment: &BTreeMap<String, String>) -> Markup {
+pub(super) fn environment(environment: &BTreeMap<String, String>) -> Html {
     html! {
         @if !environment.is_empty() {
             section {

@@ -12,7 +12,7 @@ use crate::{
     result::RunResult,
     stacks::{StackLimits, format_stacks},
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use squall_history::SimTime;
 
 /// The maximum number of characters in a row of the table of events that led to a violation. The
@@ -38,7 +38,7 @@ pub(super) fn link(kept: Option<&str>, file: &str) -> Option<String> {
 }
 
 /// Renders the events that led to a violation as a table.
-pub(super) fn story(lines: &[StoryLine]) -> Markup {
+pub(super) fn story(lines: &[StoryLine]) -> Html {
     let class = |line: &StoryLine| match line.kind {
         LineKind::Context => "context",
         LineKind::Fault => "fault",
@@ -57,7 +57,7 @@ pub(super) fn story(lines: &[StoryLine]) -> Markup {
 }
 
 /// Renders the file operations that were lost before a violation.
-pub(super) fn lost_operations(lost: &LostOperations) -> Markup {
+pub(super) fn lost_operations(lost: &LostOperations) -> Html {
     html! {
         section {
             h2 { "File operations undone by " (lost.origin()) " " small { (lost.standing()) } }
@@ -91,7 +91,7 @@ pub(super) fn ending(record: &RunResult) -> &'static str {
 }
 
 /// Renders statements about a cause as the entries of a description list.
-pub(super) fn cause_entries(lines: &[CauseLine]) -> Markup {
+pub(super) fn cause_entries(lines: &[CauseLine]) -> Html {
     html! {
         @for line in lines {
             dt { (line.label[..1].to_uppercase()) (line.label[1..]) }
@@ -104,7 +104,7 @@ pub(super) fn cause_entries(lines: &[CauseLine]) -> Markup {
 }
 
 /// Renders the section for one bug. `position` is its index among the sweep's bugs.
-pub(super) fn failure(sweep: &Sweep, position: usize, bug: &Bug<'_>) -> Markup {
+pub(super) fn failure(sweep: &Sweep, position: usize, bug: &Bug<'_>) -> Html {
     let (record, diagnosis) = (bug.example, sweep.diagnosis(bug));
     let kept = record.kept.as_deref();
     let page = link(kept, "report.html").filter(|_| record.verdict != RunStatus::NonDeterministic);

@@ -4,7 +4,7 @@ use crate::{
     lines::{Lines, SourceFile, percent},
     plain::{count, flat},
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use std::cmp::Reverse;
 
 /// The most files that are listed.
@@ -18,7 +18,7 @@ const PAGE_MAX: usize = 10_000;
 const COLUMNS_MAX: usize = 160;
 
 /// Lists a file's unreached ranges, with their text while the lines in `budget` last.
-fn ranges(file: &SourceFile, budget: &mut usize) -> Markup {
+fn ranges(file: &SourceFile, budget: &mut usize) -> Html {
     let text = Vec::from_iter(file.text.iter().flat_map(|it| it.lines()));
     let (mut excerpts, mut others) = (Vec::new(), Vec::new());
     for range in file.unreached_ranges() {
@@ -46,7 +46,7 @@ fn ranges(file: &SourceFile, budget: &mut usize) -> Markup {
     }
 }
 
-pub(super) fn section(lines: &Lines) -> Markup {
+pub(super) fn section(lines: &Lines) -> Html {
     let (mut files, mut budget) = (Vec::from_iter(&lines.files), PAGE_MAX);
     files.sort_by_cached_key(|(_, file)| Reverse(file.unreached()));
     html! {

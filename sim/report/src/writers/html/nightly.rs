@@ -6,7 +6,7 @@ use crate::{
     nightly::{BugRow, Track, bug_rows},
     plain::printable,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The maximum number of nightly runs that are drawn.
 const NIGHTS_MAX: usize = 60;
@@ -24,7 +24,7 @@ fn over_time(
     all: &[NightlyRun],
     row: &BugRow<'_>,
     tracks: &[Track<'_>],
-) -> Markup {
+) -> Html {
     let first = all.len().saturating_sub(NIGHTS_MAX);
     let nights = &all[first..];
     let failed = |at: usize| {
@@ -63,7 +63,7 @@ fn findings_table(
     history: &NightlyHistory,
     nights: &[NightlyRun],
     (rows, tracks): (&[BugRow<'_>], &[Track<'_>]),
-) -> Markup {
+) -> Html {
     html! {
         table {
             thead {
@@ -129,7 +129,7 @@ fn findings_table(
     }
 }
 
-fn date_and_commit(night: &NightlyRun) -> Markup {
+fn date_and_commit(night: &NightlyRun) -> Html {
     html! { (format_date(night.at)) ", " code { (short(&night.commit)) } }
 }
 
@@ -153,7 +153,7 @@ fn short(commit: &str) -> String {
 }
 
 /// Renders a table row with a line chart of `values`, scaled from 0 to their maximum.
-fn trend(name: &str, values: &[f64]) -> Markup {
+fn trend(name: &str, values: &[f64]) -> Html {
     let highest = values.iter().copied().fold(0.0, f64::max);
     let point = |(at, value): (usize, &f64)| {
         let y = if highest > 0.0 {

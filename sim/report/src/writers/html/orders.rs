@@ -2,7 +2,7 @@
 //! linearizations that are consistent with every response before the violating one.
 
 use crate::plain::one_line;
-use maud::{Markup, html};
+use maud::{Html, html};
 use squall_collections::{Collect, LookupSet};
 use squall_history::{CompletedOp, OpEnd, OpId};
 use squall_judge::Witness;
@@ -25,7 +25,7 @@ const OPS_MAX: usize = 24;
 /// Draws the orders of operations that explain every response before the violating one, each as a
 /// line through the operations. Draws nothing if `witness` has no such order, or if there are too
 /// many operations.
-pub(super) fn orders(ops: &[CompletedOp], witness: &Witness) -> Markup {
+pub(super) fn orders(ops: &[CompletedOp], witness: &Witness) -> Html {
     // An order may include operations with an unknown outcome that the witness does not list.
     let in_orders = witness
         .surviving
@@ -77,7 +77,7 @@ fn points(
     order.iter().filter_map(point).collect()
 }
 
-fn picture(ops: &[&CompletedOp], surviving: &PartialLinearization) -> Markup {
+fn picture(ops: &[&CompletedOp], surviving: &PartialLinearization) -> Html {
     let ends = |op: &&CompletedOp| {
         [
             Some(op.invoked_at),

@@ -23,7 +23,7 @@ use crate::{
     values::response,
     writers::replay_field,
 };
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use squall_collections::Collect;
 use squall_history::{CompletedOp, Entry, OpEnd, SimTime, View, target_nodes};
 use squall_judge::{Verdict, Witness, row_of, rows};
@@ -38,7 +38,7 @@ const LOGS_BEFORE: usize = 25;
 const LOGS_AFTER: usize = 5;
 
 /// Renders the client operations that `witness` lists as evidence of a violation.
-fn operations(history: &[Entry], witness: &Witness, names: &NodeNames) -> Markup {
+fn operations(history: &[Entry], witness: &Witness, names: &NodeNames) -> Html {
     let (wanted, nodes) = (witness.ops.iter().collect_set(), target_nodes(history));
     let view = View::new(history);
     let ops: Vec<&CompletedOp> = view
@@ -85,7 +85,7 @@ fn operations(history: &[Entry], witness: &Witness, names: &NodeNames) -> Markup
 
 /// Renders the name of a violation, its rule and its summary. `position` is its index in
 /// [`sorted_violations`].
-fn heading(violation: &Violation, position: usize) -> Markup {
+fn heading(violation: &Violation, position: usize) -> Html {
     let row = row_of(&violation.checker, &violation.kind);
     html! {
         h2 {
@@ -101,7 +101,7 @@ fn heading(violation: &Violation, position: usize) -> Markup {
 
 /// Renders the evidence for a violation: the details in `witness`, then the operations involved. If
 /// no operations are involved, shows the state of the nodes at the time of the violation instead.
-fn evidence(history: &[Entry], checker: &str, witness: &Witness, names: &NodeNames) -> Markup {
+fn evidence(history: &[Entry], checker: &str, witness: &Witness, names: &NodeNames) -> Html {
     html! {
         @for line in &witness.details { p class="detail" { (one_line(line, DETAIL_MAX)) } }
         @if witness.ops.is_empty() {
@@ -118,7 +118,7 @@ fn evidence(history: &[Entry], checker: &str, witness: &Witness, names: &NodeNam
     }
 }
 
-fn new_lines(lines: &NewLines, names: &NodeNames) -> Markup {
+fn new_lines(lines: &NewLines, names: &NodeNames) -> Html {
     html! {
         section {
             h2 { (lines.title()) }
@@ -128,7 +128,7 @@ fn new_lines(lines: &NewLines, names: &NodeNames) -> Markup {
 }
 
 /// Renders the log lines just before and after the time `at`.
-fn logs(trace: &[TraceEvent], at: SimTime, names: &NodeNames) -> Markup {
+fn logs(trace: &[TraceEvent], at: SimTime, names: &NodeNames) -> Html {
     let logs: Vec<&TraceEvent> = trace
         .iter()
         .filter(|trace| trace.to == Destination::Log)
@@ -152,7 +152,7 @@ fn logs(trace: &[TraceEvent], at: SimTime, names: &NodeNames) -> Markup {
     }
 }
 
-fn timeline(report: &RunReport, history: &[Entry], names: &NodeNames) -> Markup {
+fn timeline(report: &RunReport, history: &[Entry], names: &NodeNames) -> Html {
     html! {
         noscript { (svg::picture(report, history, names)) }
         div class="interactive" hidden {
@@ -182,7 +182,7 @@ fn timeline(report: &RunReport, history: &[Entry], names: &NodeNames) -> Markup 
     }
 }
 
-fn tables(has_messages: bool) -> Markup {
+fn tables(has_messages: bool) -> Html {
     html! {
         section class="interactive" hidden {
             h2 {
@@ -322,8 +322,8 @@ pub(in super::super) fn run_page_detailed(
             (tables(!report.told.is_empty()))
             (binaries::environment(&details.environment))
         }
-        script type="application/json" id="data" { (PreEscaped(json)) }
-        script { (PreEscaped(SCRIPT)) }
+        script type="application/json" id="data" { (Html::from_already_escaped(json)) }
+        script { (Html::from_already_escaped_const(SCRIPT)) }
     };
     page(&format!("{word}: {title}"), &hash(SCRIPT), &body)
 }

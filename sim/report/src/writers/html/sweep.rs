@@ -12,7 +12,7 @@ use crate::{
     recovery::distributions,
     tally::{RunSummary, ScenarioTally},
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use squall_collections::Collect;
 use std::collections::BTreeMap;
 
@@ -39,7 +39,7 @@ fn mark_style(run: &RunSummary) -> (&'static str, usize) {
     }
 }
 
-fn run(at: usize, seed: &str, run: &RunSummary) -> Markup {
+fn run(at: usize, seed: &str, run: &RunSummary) -> Html {
     let (class, height) = mark_style(run);
     let (x, y) = (
         at % MARKS_PER_ROW * MARK_SIZE,
@@ -54,7 +54,7 @@ fn run(at: usize, seed: &str, run: &RunSummary) -> Markup {
 
 /// Draws a mark for each run, ordered by seed. If there are too many runs, draws only those that
 /// failed or in which a checker found a planted bug as expected.
-fn runs(tally: &ScenarioTally) -> Markup {
+fn runs(tally: &ScenarioTally) -> Html {
     let few = tally.len() <= RUNS_MAX;
     let drawn: Vec<(String, &RunSummary)> = tally
         .runs()
@@ -84,7 +84,7 @@ fn runs(tally: &ScenarioTally) -> Markup {
 }
 
 /// Draws a horizontal bar, scaled relative to `longest`.
-fn bar(length: f64, longest: f64) -> Markup {
+fn bar(length: f64, longest: f64) -> Html {
     let width = if longest > 0.0 {
         (length / longest * BAR_WIDTH as f64).round().max(1.0)
     } else {
@@ -102,7 +102,7 @@ fn bar(length: f64, longest: f64) -> Markup {
 const INDEX_MAX: usize = 5;
 
 /// Lists the bugs, with links to their sections.
-fn index(sweep: &Sweep, bugs: &[Bug<'_>]) -> Markup {
+fn index(sweep: &Sweep, bugs: &[Bug<'_>]) -> Html {
     let description = |bug: &Bug<'_>| {
         let text = match (bug.cause(), sweep.diagnosis(bug).violation) {
             (Some(cause), _) => &cause.headline(),
@@ -148,7 +148,7 @@ fn count_bugs(bugs: &[Bug<'_>]) -> String {
 }
 
 /// Lists the reasons, other than failed runs, why the sweep did not pass.
-fn problems(sweep: &Sweep) -> Markup {
+fn problems(sweep: &Sweep) -> Html {
     html! {
         @for problem in sweep.problems() {
             p {
@@ -162,7 +162,7 @@ fn problems(sweep: &Sweep) -> Markup {
     }
 }
 
-fn assertions(sweep: &Sweep) -> Markup {
+fn assertions(sweep: &Sweep) -> Html {
     html! {
         @if let Some((totals, lines)) = sweep.assertion_section(500) {
             section {
@@ -174,7 +174,7 @@ fn assertions(sweep: &Sweep) -> Markup {
 }
 
 /// Lists the known failures that occurred, each with an example.
-fn known_failures(sweep: &Sweep) -> Markup {
+fn known_failures(sweep: &Sweep) -> Html {
     let groups = sweep.known_groups();
     html! {
         @if !groups.is_empty() {
@@ -199,7 +199,7 @@ fn known_failures(sweep: &Sweep) -> Markup {
 }
 
 /// Lists the canaries (scenarios with a planted bug) in which the expected checker found the bug.
-fn canaries(sweep: &Sweep) -> Markup {
+fn canaries(sweep: &Sweep) -> Html {
     let caught = sweep.caught_canaries();
     html! {
         @if !caught.is_empty() {
@@ -227,7 +227,7 @@ fn canaries(sweep: &Sweep) -> Markup {
 }
 
 /// Renders the median and 99th-percentile latency, each averaged over all runs.
-fn latencies(tally: &ScenarioTally, slowest: f64) -> Markup {
+fn latencies(tally: &ScenarioTally, slowest: f64) -> Html {
     let of = |sum: u64| sum as f64 / 1e3 / tally.len().max(1) as f64;
     let [median, late] = [tally.p50_us, tally.p99_us].map(of);
     html! {
@@ -237,7 +237,7 @@ fn latencies(tally: &ScenarioTally, slowest: f64) -> Markup {
     }
 }
 
-fn scenarios(sweep: &Sweep) -> Markup {
+fn scenarios(sweep: &Sweep) -> Html {
     let slowest = sweep
         .tallies()
         .map(|tally| tally.p99_us as f64 / 1e3 / tally.len().max(1) as f64)
@@ -274,7 +274,7 @@ fn scenarios(sweep: &Sweep) -> Markup {
     }
 }
 
-fn verdict_table(sweep: &Sweep) -> Markup {
+fn verdict_table(sweep: &Sweep) -> Html {
     // The number of failed runs in each row of a checker that has several, such as `tests`.
     let mut rows = BTreeMap::<_, u64>::new();
     for run in sweep.failed_runs() {

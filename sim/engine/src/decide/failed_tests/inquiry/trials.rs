@@ -269,7 +269,7 @@ pub(super) fn hiding(moment: &Moment<'_>) -> Trial {
     };
     Trial {
         faults_end: Some(moment.until),
-        freeze: Some(freeze).filter(|_| moment.next != Next::UnseenRestart),
+        freeze: (moment.next != Next::UnseenRestart).then_some(freeze),
         // The other executions that the same faults hit can share this trial.
         stop: Some(Stop::AfterExecutions {
             from: moment.at + Duration::from_nanos(1),

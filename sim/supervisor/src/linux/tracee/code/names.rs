@@ -212,7 +212,7 @@ impl Function {
             let mangled = Some(self.symbol.as_bytes()).filter(|it| it.starts_with(b"_Z"))?;
             cpp_demangle::Symbol::new(mangled)
                 .ok()?
-                .demangle(&options)
+                .demangle_with_options(&options)
                 .ok()
         };
         let plain = || Some(self.symbol.clone()).filter(|it| !it.is_empty());

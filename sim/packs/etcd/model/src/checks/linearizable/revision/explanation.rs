@@ -67,7 +67,8 @@ pub(in super::super) fn explanation(
         return explanation;
     }
     let claim = |(i, op): (usize, &CompletedOp)| {
-        Some((op.position?, i)).filter(|_| op.output().is_some_and(|o| modified(&op.ask, o)))
+        let position = op.position?;
+        modified(&op.ask, op.output()?).then_some((position, i))
     };
     let explainer = Explainer {
         ops,
