@@ -22,7 +22,7 @@ MAX_BYTES = 30 << 30
 # What `target` keeps besides its profiles: the tools that the stages install, and what rustdoc builds.
 TARGET_ENTRIES = {"ci-tools", "doc", ".rustdoc_fingerprint.json", "CACHEDIR.TAG"}
 # What cargo needs of a profile's directory. It links the programs beside them again in every build.
-PROFILE_ENTRIES = {".fingerprint", "build", "deps", "incremental"}
+PROFILE_ENTRIES = {".cargo-lock", "build", "incremental"}
 # Debug builds do not watch this directory for new entries, and this script bundles them.
 BUNDLED, BUNDLER = Path("systems"), Path("sim/cli/commands/build.rs")
 
@@ -118,16 +118,11 @@ def copy_commit(source: Path, tree: Path) -> None:
 
 def remove_results(directory: Path) -> None:
     """Removes everything from a target directory except cargo's builds, of which some are in nested target directories."""
-    is_profile = (directory / ".fingerprint").is_dir()
+    is_profile = (directory / ".cargo-lock").is_file()
     for path in directory.iterdir():
         if path.name in (PROFILE_ENTRIES if is_profile else TARGET_ENTRIES):
             continue
-        if is_profile and path.name == "examples":
-            # An example is compiled under a name with a hash, and linked under its own.
-            for example in path.iterdir():
-                if "-" not in example.name:
-                    remove(example)
-        elif is_directory(path) and not is_profile and path.name != "tmp":
+        if is_directory(path) and not is_profile and path.name != "tmp":
             remove_results(path)
             if not any(path.iterdir()):
                 path.rmdir()

@@ -118,8 +118,8 @@ class Files(Checkout):
     def test_only_builds_and_tools_outlast_a_run(self):
         self.sync()
         tracked = self.files(self.tree)
-        kept = {"debug/.fingerprint/a", "debug/deps/a-1", "debug/examples/b-1", "cross/arm/debug/.fingerprint/a", "ci-tools/etcd/bin"}
-        results = {"debug/a", "debug/examples/b", "tmp/debug/.fingerprint/a", "package/a.crate", "dist/a.whl", "cross/arm/debug/a"}
+        kept = {"debug/.cargo-lock", "debug/build/a/1/out/a-1", "cross/arm/debug/.cargo-lock", "ci-tools/etcd/bin"}
+        results = {"debug/a", "debug/examples/b", "tmp/debug/.cargo-lock", "package/a.crate", "dist/a.whl", "cross/arm/debug/a"}
         self.write({f"target/{name}": "" for name in kept | results}, self.tree)
         self.write({"reports/run.json": "", "ignored": "", "src/stray.rs": "", "src/main.rs": "changed by a stage"}, self.tree)
         self.sync()
@@ -164,7 +164,7 @@ class Files(Checkout):
 
     def test_builds_are_dropped_for_a_new_compiler_an_earlier_clock_or_their_size(self):
         def keeps_builds(compiler="1"):
-            self.write({"target/debug/.fingerprint/a": "a"}, self.tree)
+            self.write({"target/debug/.cargo-lock": "a"}, self.tree)
             self.sync(compiler)
             return (self.tree / "target/debug").exists()
 

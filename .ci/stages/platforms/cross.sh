@@ -59,7 +59,7 @@ if [ ! -d "$rust/lib/rustlib/$arm" ]; then
   echo 'package = { name = "empty", edition = "2024" }' >"$work/std/Cargo.toml"
   (cd "$work/std" && RUSTC_BOOTSTRAP=1 CARGO_PROFILE_RELEASE_OPT_LEVEL=1 \
     "$cargo" build --release --target $arm -Zbuild-std=std,panic_unwind --target-dir "$CARGO_TARGET_DIR/std")
-  install -D -t "$rust/lib/rustlib/$arm/lib" "$CARGO_TARGET_DIR/std/$arm"/release/deps/lib*.{rlib,rmeta}
+  install -D -t "$rust/lib/rustlib/$arm/lib" "$CARGO_TARGET_DIR/std/$arm"/release/build/*/*/out/lib*.{rlib,rmeta}
 fi
 "$cargo" build "${options[@]}" --target $arm
 

@@ -3,7 +3,7 @@
 #[path = "programs/store_client.rs"]
 mod client;
 
-use crate::ledger::output_text;
+use crate::ledger::{example, output_text};
 use squall_harness::{
     Binary, BinaryService, Fault, Harness, Scenario, ScenarioBuilder, Target, Trigger, Workload,
     kv::{Op, Reply},
@@ -155,8 +155,7 @@ fn a_run_damages_only_a_minority_of_each_role() {
 /// Runs the `store` example in the directory of `test`. Asserts that it exits with `code`, and
 /// returns its output.
 fn command_line(test: &str, args: &str, code: i32) -> String {
-    let tests = std::env::current_exe().unwrap();
-    let mut command = Command::new(tests.ancestors().nth(2).unwrap().join("examples/store"));
+    let mut command = Command::new(example("store"));
     command.args(args.split(' ')).current_dir(installed(test));
     command
         .env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"))

@@ -1,7 +1,7 @@
 //! Uses the `hazards` example to test what the command line reports when a service bypasses the
 //! simulator, crashes, hangs or keeps state in statics.
 
-use crate::ledger::output_text;
+use crate::ledger::{example, output_text};
 use std::{fs, process::Command};
 
 const SCENARIO: &str = "format: 1\nname: s\ncluster: { nodes: 2 }\nduration: 300ms\nliveness: { within: 2s }\ncheckers: [no-panic]\n\
@@ -19,13 +19,7 @@ impl Project {
     /// Runs the example and returns its output. Asserts that the exit code is `code` and that the
     /// output contains every string in `parts`.
     fn expect(&self, args: &str, code: i32, parts: &[&str]) -> String {
-        let program = std::env::current_exe()
-            .unwrap()
-            .ancestors()
-            .nth(2)
-            .unwrap()
-            .join("examples/hazards");
-        let mut command = Command::new(program);
+        let mut command = Command::new(example("hazards"));
         command
             .args(args.split(' '))
             .current_dir(self.0.path())

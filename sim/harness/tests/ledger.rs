@@ -7,11 +7,15 @@ use std::{
 };
 
 fn ledger() -> PathBuf {
-    let here = std::env::current_exe().unwrap();
-    here.parent()
-        .and_then(Path::parent)
-        .expect("target/PROFILE/deps")
-        .join("examples/ledger")
+    example("ledger")
+}
+
+/// Returns the path of an example of this package, which `cargo test` builds.
+pub fn example(name: &str) -> PathBuf {
+    let test = std::env::current_exe().unwrap();
+    let mut dirs = test.ancestors();
+    let profile = dirs.find(|dir| dir.join(".cargo-lock").exists()).unwrap();
+    profile.join("examples").join(name)
 }
 
 pub fn run(dir: &Path, args: &[&str]) -> Output {

@@ -140,7 +140,7 @@ fn a_cargo_test_is_stale_after_an_edit_to_anything_that_it_was_built_from() {
         "unset RUSTFLAGS CARGO_TARGET_DIR; sed -i s/1/2/ inner/src/lib.rs
          cargo test --offline --tests --no-run; sed -i s/2/1/ inner/src/lib.rs",
     );
-    project.expect(&format!("verify {failure}"), 2, "target/debug/deps/app-");
+    project.expect(&format!("verify {failure}"), 2, "/out/app-");
 }
 
 const CARGO_TEST: &str = "test --count 2 --jobs 1 --cause-share 0% -- cargo test --offline";

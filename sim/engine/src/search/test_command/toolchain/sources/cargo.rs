@@ -83,10 +83,7 @@ impl Build {
             let rules = text.lines().filter(|line| !line.starts_with('#'));
             let names = rules.filter_map(|rule| rule.strip_suffix(':'));
             (self.files).extend(names.map(|name| name.replace("\\ ", " ").into()));
-        } else if path.ends_with("output")
-            && let Some(dir) = path.parent().and_then(Path::file_name)
-            && let Some((package, _hash)) = dir.to_string_lossy().rsplit_once('-')
-        {
+        } else if let Some(package) = package_of_script_output(path) {
             let text = text();
             let commands = text.lines().filter_map(|line| line.strip_prefix("cargo:"));
             let rules = commands
@@ -125,6 +122,19 @@ impl Build {
             }
         }
         all
+    }
+}
+
+/// Returns the package whose build script has printed the file at `path`, if one has. That is
+/// `PACKAGE/HASH/run/stdout`, or `PACKAGE-HASH/output` if the project pins an older Cargo.
+fn package_of_script_output(path: &Path) -> Option<&str> {
+    let name_above = |levels: usize| path.ancestors().nth(levels)?.file_name()?.to_str();
+    if path.ends_with("run/stdout") {
+        name_above(3)
+    } else if path.ends_with("output") {
+        Some(name_above(1)?.rsplit_once('-')?.0)
+    } else {
+        None
     }
 }
 
@@ -175,4 +185,17 @@ fn is_output(path: &Path) -> bool {
 fn is_junit(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "xml")
         && fs::read_to_string(path).is_ok_and(|text| text.contains("<testsuites"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_output_of_a_build_script_is_found_in_both_layouts() {
+        let package = |path: &'static str| package_of_script_output(Path::new(path));
+        assert_eq!(package("build/my-app/0a1b/run/stdout"), Some("my-app"));
+        assert_eq!(package("build/my-app-0a1b/output"), Some("my-app"));
+        assert_eq!(package("build/my-app/0a1b/run/stderr"), None);
+    }
 }
