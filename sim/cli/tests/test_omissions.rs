@@ -60,7 +60,8 @@ fn a_regression_with_other_arguments_is_open() {
     project.expect(keep, 0, "");
     let report = project.expect(&format!("{TEST} -- ./t -v"), 4, "other arguments");
     project.expect(&format!("{TEST} --allow-untested lost -- ./t -v"), 0, "");
-    let key = report.split('`').nth(1).unwrap();
+    let mut quoted = report.split('`');
+    let key = quoted.find(|part| part.starts_with("system_file")).unwrap();
     let edit = format!("sed -i 's/^system_file.*/{key}/' scenarios/regressions/lost.yaml");
     let passed = "lost: the regression passed";
     project.expect(&format!("{edit}; {TEST} -- ./t -v"), 0, passed);

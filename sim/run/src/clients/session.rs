@@ -80,7 +80,10 @@ impl<E: Env> Session<E> {
             }
         }
         client.close();
-        self.shared.lock().running -= 1;
+        let mut progress = self.shared.lock();
+        // If a trial has stopped the load, the heal starts the client again, and it ends twice.
+        progress.running = progress.running.saturating_sub(1);
+        drop(progress);
         self.shared.changed.notify_one();
     }
 

@@ -593,8 +593,11 @@ impl Ledger {
                 let dir = Path::new(dir).join(found.cause.dir(&finding.label));
                 bench.conclude(&mut found, Some(&dir));
             }
-            // The cause holds without this. A mark then accepts less than the bug may do.
-            _ = harm::test_severity(&mut bench, plan, finding, &mut found.cause);
+            // The cause holds without this, but a known failure must not cover an untested severity.
+            let tested = harm::test_severity(&mut bench, plan, finding, &mut found.cause);
+            if tested.is_err() && may_be_known {
+                found.cause.severity = Some(squall_report::Severity::LostWrite);
+            }
             result.findings[index].cause = Some(found.cause.into());
         }
         progress

@@ -18,6 +18,9 @@ use squall_collections::DynSort;
 use squall_effect::StallPoint;
 use std::{collections::BTreeMap, fs::File, io, sync::Arc};
 
+/// The mangled names of libtest's entry point, in Rust 1.100 and in the programs of older compilers.
+const LIBTEST_MAINS: [&str; 2] = ["4test18test_main_env_args", "4test16test_main_static"];
+
 /// The size in bytes up to which a function with an atomic exchange counts as a lock function.
 const LOCK_FUNCTION_MAX: usize = 1024;
 
@@ -175,9 +178,11 @@ fn scan(file: &CodeFile, dependencies: Dependencies) -> SiteTable {
             .map(|it| it as u32),
         sites: scan.sites,
         loops: scan.loops,
-        is_libtest: functions
-            .iter()
-            .any(|it| it.symbol.contains("4test16test_main_static")),
+        is_libtest: functions.iter().any(|function| {
+            LIBTEST_MAINS
+                .iter()
+                .any(|name| function.symbol.contains(name))
+        }),
         dependencies,
         labels: OnceBox::new(),
         segments: segments.collect(),
