@@ -139,7 +139,11 @@ impl Sweep {
                 // Each endpoint then has its own claim.
                 _ if name == CUTS && has_all_runs => false,
                 _ if name == HEALTH_SKIPPED => !is_plan && runs.untested == tally.len() as u64,
-                _ => runs.is_required || (is_strict && name.starts_with(INVARIANT)),
+                // Only some scenarios cause the lines of an optional invariant.
+                _ if is_strict && name.starts_with(INVARIANT) => {
+                    runs.is_required || !self.has_tested_anywhere(name)
+                }
+                _ => runs.is_required,
             };
             ClaimLine {
                 name: name.to_string(),
@@ -166,6 +170,13 @@ impl Sweep {
             all.extend(reason.map(|reason| ClaimLine::missed(MOST_RUNS, reason)));
         }
         all
+    }
+
+    fn has_tested_anywhere(&self, name: &str) -> bool {
+        let mut all = self
+            .tallies()
+            .filter_map(|tally| tally.account.claims.get(name));
+        all.any(|runs| runs.tested() > 0)
     }
 
     fn missed_crash_points(&self, scenario: &str) -> Option<ClaimLine<'static>> {

@@ -290,6 +290,10 @@ fn named_in<'f>(output: &Path, files: &[&'f Path]) -> Vec<&'f Path> {
     let kind = |file: &'f Path| if is_archive { "class" } else { extension(file) };
     let mut names = BTreeSet::new();
     for kind in files.iter().map(|it| kind(it)).collect_set() {
+        // In another language's program, that is only the start of a name such as `tls.rsaKey`.
+        if kind == "rs" && memmem::find(&bytes, b"/rustc/").is_none() {
+            continue;
+        }
         for end in memmem::find_iter(&bytes, &format!(".{kind}")) {
             // Rust's strings and the names in an archive have no terminator.
             let next = bytes.get(end + 1 + kind.len());
@@ -357,6 +361,7 @@ mod tests {
             ("server", "tore.c", None),
             ("server", "client.c", None),
             ("server", "log.cc", Some("liblog.so")),
+            ("server", "tls.rs", None),
             ("server", "App.java", None),
             ("/usr/bin/java", "App.java", Some("App.class")),
             ("/usr/bin/java", "Lib.java", Some("lib.jar")),
@@ -371,7 +376,10 @@ mod tests {
             let at = |name: &str| dir.path().join(name);
             let list = format!("crate: {}", at("wal.rs").display());
             for (name, text) in [
-                ("server", "\0src/store.c\0client.conf\0liblog.so.1\0"),
+                (
+                    "server",
+                    "\0src/store.c\0client.conf\0liblog.so.1\0tls.rsaKey",
+                ),
                 ("client", "\0client.c\0"),
                 ("liblog.so", "\0log.cc\0"),
                 ("App.class", "\x08App.java"),
