@@ -71,6 +71,12 @@ fn a_known_stale_read_without_a_place_covers_no_lost_write_and_no_other_scenario
     assert_eq!(sweep(&project, "s.yaml --count 6")["known_runs"], 0);
     let records = fs::read_to_string(project.path().join("reports/latest/records.jsonl")).unwrap();
     assert!(!records.contains(r#""kind":"lost-write""#), "{records}");
+    project.write("crowd.yaml", &scenario.replace("clients: 1", "clients: 3"));
+    let crowd = sweep(&project, "crowd.yaml --count 8");
+    assert!(
+        crowd["known_runs"] == 0 && !ids(&crowd).is_empty(),
+        "{crowd:#}"
+    );
 
     mark(&project, "linearizable/no-order");
     assert_known(&sweep(&project, "s.yaml --seeds 100..103"));

@@ -45,7 +45,7 @@ pub struct Trial {
     pub is_serial: bool,
     /// If true, the run only tries each command of the load.
     pub is_dry_run: bool,
-    /// The time from which the clients start no operation. The run then has no test of the recovery,
+    /// The time at which the clients stop, even within an operation. The run then has no test of the recovery,
     /// which writes, and ends with final reads that follow the heal after a pause.
     pub load_ends: Option<SimTime>,
     /// The changes to the plan's `resend` section.

@@ -293,6 +293,10 @@ impl Director {
         let stop = async {
             context.machine.sleep_until(end).await;
             driver.stop();
+            // A client would otherwise repeat a write that the fault has interrupted.
+            for id in 1..=context.plan.clients() {
+                self.interpreter.clients.end(ClientId(id), false);
+            }
         };
         with_background(faults, stop).await;
         driver.stop();

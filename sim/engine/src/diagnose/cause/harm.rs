@@ -12,10 +12,13 @@ use squall_judge::SymptomKind;
 use squall_report::{Cause, Place, RunFinding, RunResult, Severity};
 use squall_run::Trial;
 use squall_scenario::Plan;
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::Duration};
 
-/// The time by which a rerun's load stops before a read ends, so that its client starts nothing else.
-const LEAD_S: f64 = 0.002;
+/// The violation that any run without a test of its recovery has.
+const NOT_SERVED: &str = "not-served";
+
+/// The time by which a rerun's load outlasts a fault or a read, whose times are rounded.
+const MARGIN: Duration = Duration::from_millis(1);
 
 /// Adds the severity to the `cause` of `finding`, if that is a missed write without a place. The final
 /// reads of a rerun decide. They come later, and no client overwrites what was missed.
@@ -29,22 +32,39 @@ pub(super) fn test_severity(
         return Ok(());
     }
     let symptom = finding.symptom.as_ref().map(|symptom| symptom.kind);
-    let end_s = match (symptom, finding.at_s) {
-        (Some(SymptomKind::StaleOrLost), Some(at_s)) => at_s - LEAD_S,
-        (Some(SymptomKind::LostWrite | SymptomKind::UndoneWrite), _) => plan.duration.as_secs_f64(),
+    let ends = match (symptom, finding.at_s) {
+        (Some(SymptomKind::StaleOrLost), Some(at_s)) => {
+            // Other clients may overwrite the key between the last fault and the read.
+            let read = SimTime((at_s * 1e9) as u64);
+            let run = bench.observe(plan.clone())?;
+            let faults = run.fired.iter().map(|fault| SimTime(fault.at_ns));
+            let fault = faults.filter(|at| *at < read).max();
+            Vec::from_iter(fault.into_iter().chain([read]).map(|at| at + MARGIN))
+        }
+        (Some(SymptomKind::LostWrite | SymptomKind::UndoneWrite), _) => {
+            vec![SimTime(0) + plan.duration]
+        }
         _ => return Ok(()),
     };
-    let trial = Trial {
-        load_ends: Some(SimTime((end_s * 1e9) as u64)),
-        ..Trial::default()
-    };
-    let rerun = Experiment {
-        plan: plan.clone(),
-        change: Change::default().with_trial(trial),
-    };
-    let violations = &bench.execute(rerun, Question::Violations)?.violations;
-    let worst = violations.iter().filter_map(RunFinding::severity).max();
-    cause.severity = worst.or(Some(Severity::StaleRead));
+    for end in ends {
+        let trial = Trial {
+            load_ends: Some(end),
+            ..Trial::default()
+        };
+        let rerun = Experiment {
+            plan: plan.clone(),
+            change: Change::default().with_trial(trial),
+        };
+        let violations = &bench.execute(rerun, Question::Violations)?.violations;
+        let worst = violations.iter().filter_map(RunFinding::severity).max();
+        // After a crash or a failed read, nothing shows that the write has survived.
+        let has_survived = violations.iter().all(|other| other.kind == NOT_SERVED);
+        let severity = worst.or(has_survived.then_some(Severity::StaleRead));
+        cause.severity = cause.severity.max(severity);
+        if severity == Some(Severity::LostWrite) {
+            break;
+        }
+    }
     Ok(())
 }
 

@@ -593,12 +593,11 @@ impl Ledger {
                 let dir = Path::new(dir).join(found.cause.dir(&finding.label));
                 bench.conclude(&mut found, Some(&dir));
             }
-            // The cause holds without this, but a known failure must not cover an untested severity.
+            // A known failure covers no run without a cause, and so none with an untested severity.
             let tested = harm::test_severity(&mut bench, plan, finding, &mut found.cause);
-            if tested.is_err() && may_be_known {
-                found.cause.severity = Some(squall_report::Severity::LostWrite);
+            if tested.is_ok() || !may_be_known {
+                result.findings[index].cause = Some(found.cause.into());
             }
-            result.findings[index].cause = Some(found.cause.into());
         }
         progress
             .bill

@@ -120,8 +120,8 @@ impl Kept {
         })
     }
 
-    /// Returns whether another command may run `program`: `PATH` has it, or a file or a directory of the
-    /// project has its name.
+    /// Returns whether another command may run `program`: `PATH` has it, or a file, a directory or a Cargo
+    /// target of the project has its name.
     fn has_program(&self, program: &str) -> bool {
         let letters = |name: &str| {
             name.to_lowercase()
@@ -130,12 +130,20 @@ impl Kept {
         let wanted = letters(program);
         let is_own = |entry: &DirEntry| {
             let is_foreign = [".git", "reports", "scenarios", "node_modules"];
-            entry.depth() == 0 || !is_foreign.iter().any(|name| entry.file_name() == *name)
+            // Cargo keeps the builds of a package that has been renamed.
+            let is_cache = self.test.is_some() && entry.path().join("CACHEDIR.TAG").exists();
+            let is_foreign = is_foreign.iter().any(|name| entry.file_name() == *name);
+            entry.depth() == 0 || !(is_foreign || is_cache)
         };
         let entries = WalkDir::new(project::path(".")).into_iter();
         let mut entries = entries.filter_entry(is_own).flatten().take(ENTRIES_MAX);
         let is_program = |entry: DirEntry| {
             let name = entry.file_name().to_string_lossy();
+            if name == "Cargo.toml" {
+                let text = input::read(entry.path()).unwrap_or_default();
+                let mut names = text.lines().filter_map(|line| line.strip_prefix("name"));
+                return names.any(|value| letters(value) == wanted);
+            }
             // The build of a test names it after its source file, or its directory.
             let stem = name.split_once('.').filter(|_| self.test.is_some());
             let found = letters(stem.map_or(&name, |(stem, _)| stem));

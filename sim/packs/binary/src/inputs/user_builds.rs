@@ -10,7 +10,7 @@ use squall_collections::{Collect, DynSort};
 use squall_run::BuildInputs;
 use std::{
     cmp::Reverse,
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     fmt, fs,
     os::unix::fs::{FileExt, MetadataExt},
     path::{Path, PathBuf},
@@ -280,7 +280,7 @@ fn included_by<'f>(source: &Path, headers: &[&'f Path]) -> Option<&'f Path> {
     })
 }
 
-/// Returns those `files` whose names occur in `output`.
+/// Returns those `files` whose names occur in `output`, unless it has them only in other directories.
 fn named_in<'f>(output: &Path, files: &[&'f Path]) -> Vec<&'f Path> {
     let Some(Ok(bytes)) = (!files.is_empty()).then(|| fs::read(output)) else {
         return Vec::new();
@@ -288,26 +288,34 @@ fn named_in<'f>(output: &Path, files: &[&'f Path]) -> Vec<&'f Path> {
     // Only the names of an archive's members are not compressed.
     let is_archive = extension(output) == "jar";
     let kind = |file: &'f Path| if is_archive { "class" } else { extension(file) };
-    let mut names = BTreeSet::new();
+    let mut names = BTreeMap::<_, BTreeSet<_>>::new();
     for kind in files.iter().map(|it| kind(it)).collect_set() {
-        // In another language's program, that is only the start of a name such as `tls.rsaKey`.
-        if kind == "rs" && memmem::find(&bytes, b"/rustc/").is_none() {
-            continue;
-        }
         for end in memmem::find_iter(&bytes, &format!(".{kind}")) {
             // Rust's strings and the names in an archive have no terminator.
             let next = bytes.get(end + 1 + kind.len());
             if !is_archive && kind != "rs" && next.is_some_and(u8::is_ascii_alphanumeric) {
                 continue;
             }
-            let stem = bytes[..end].rsplit(|it| !is_in_name(it)).next();
-            names.insert((stem, kind));
+            let mut words = bytes[..end].rsplit(|byte| !is_in_name(byte));
+            let stem = words.next().unwrap_or_default();
+            let has_dir = bytes[..end - stem.len()].ends_with(b"/");
+            let dirs = names.entry((Some(stem), kind)).or_default();
+            dirs.insert(words.next().filter(|_| has_dir));
         }
     }
     let stem = |file: &'f Path| file.file_stem().map(|it| it.as_encoded_bytes());
-    let all = files.iter().copied();
-    all.filter(|it| names.contains(&(stem(it), kind(it))))
-        .collect()
+    let is_named = |file: &&'f Path| {
+        let Some((dirs, dir)) = names.get(&(stem(file), kind(file))).zip(file.parent()) else {
+            return false;
+        };
+        // The top of a project may have had another name during the build.
+        let is_top = output.starts_with(dir) || dir.join("go.mod").exists();
+        let own = dir.file_name().map(|name| name.as_encoded_bytes());
+        let fits =
+            |named: &Option<&[u8]>| matches!(named, None | Some(b"." | b"..")) || *named == own;
+        is_top || extension(file) == "so" || dirs.iter().any(fits)
+    };
+    files.iter().copied().filter(is_named).collect()
 }
 
 /// Returns the files below `root`, apart from hidden ones, caches, installed packages and saved runs.
@@ -341,6 +349,16 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     #[test]
+    fn a_name_in_another_directory_is_not_a_source() {
+        let dir = tempfile::tempdir().unwrap();
+        let at = |name: &str| dir.path().join(name);
+        fs::write(at("etcd"), "\0/src/raft/node.go\0crypto/tls.rsaKey").unwrap();
+        let files = ["raft/node.go", "tests/node.go", "tests/tls.rs"].map(at);
+        let files = files.each_ref().map(PathBuf::as_path);
+        assert_eq!(named_in(&at("etcd"), &files), files[..1]);
+    }
+
+    #[test]
     fn of_several_sources_with_one_name_the_named_or_the_nearest_counts() {
         let dir = tempfile::tempdir().unwrap();
         let files = ["kv.c", "examples/kv.c"].map(|name| dir.path().join(name));
@@ -361,7 +379,6 @@ mod tests {
             ("server", "tore.c", None),
             ("server", "client.c", None),
             ("server", "log.cc", Some("liblog.so")),
-            ("server", "tls.rs", None),
             ("server", "App.java", None),
             ("/usr/bin/java", "App.java", Some("App.class")),
             ("/usr/bin/java", "Lib.java", Some("lib.jar")),
@@ -376,10 +393,7 @@ mod tests {
             let at = |name: &str| dir.path().join(name);
             let list = format!("crate: {}", at("wal.rs").display());
             for (name, text) in [
-                (
-                    "server",
-                    "\0src/store.c\0client.conf\0liblog.so.1\0tls.rsaKey",
-                ),
+                ("server", "\0src/store.c\0client.conf\0liblog.so.1"),
                 ("client", "\0client.c\0"),
                 ("liblog.so", "\0log.cc\0"),
                 ("App.class", "\x08App.java"),

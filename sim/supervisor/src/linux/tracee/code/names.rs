@@ -109,6 +109,19 @@ impl Purpose {
     }
 }
 
+/// Returns whether `name` is that of a Rust method such as `<str>::trim` or `<*mut T>::write`. Only the
+/// standard library can define those.
+pub(super) fn is_of_primitive(name: &str) -> bool {
+    let Some((subject, _)) = name
+        .strip_prefix('<')
+        .and_then(|rest| rest.split_once(">::"))
+    else {
+        return false;
+    };
+    let is_built_in = subject.starts_with(['[', '*']) || !subject.contains("::");
+    is_built_in && !subject.contains(" as ")
+}
+
 impl Function {
     fn starts_with(&self, prefixes: &[&str]) -> bool {
         prefixes.iter().any(|it| self.symbol.starts_with(it))
@@ -182,7 +195,9 @@ impl Function {
         let name = self
             .name()
             .filter(|it| !it.contains("__rust_begin_short_backtrace"));
-        name.is_some_and(|it| lists(NATIVE_LIBRARIES, it.trim_start_matches('<'), &[':']))
+        name.is_some_and(|name| {
+            lists(NATIVE_LIBRARIES, name.trim_start_matches('<'), &[':']) || is_of_primitive(&name)
+        })
     }
 
     /// Returns whether the cause of a crash or a wait in this function is likely to be in a caller.

@@ -1,6 +1,6 @@
 //! Distinguishes a test program's own functions from those of its libraries and its runner.
 
-use super::names::{GO_LIBRARIES, NATIVE_LIBRARIES, lists};
+use super::names::{GO_LIBRARIES, NATIVE_LIBRARIES, is_of_primitive, lists};
 use memchr::memmem;
 use std::collections::BTreeSet;
 
@@ -63,6 +63,9 @@ impl Dependencies {
 
     /// Classifies the function `name` of the file named `file`.
     pub(super) fn origin(&self, name: &str, is_go: bool, file: &str) -> Origin {
+        if is_of_primitive(name) {
+            return Origin::Library;
+        }
         let name = path_of(name);
         let (package, is_common) = if is_go {
             (
@@ -107,6 +110,9 @@ mod tests {
             ("core::ops::function::FnOnce::call_once", false, Own),
             ("<usize as core::iter::Step>::forward", false, Library),
             ("lock_api::Mutex<T>::lock", false, Library),
+            ("<*mut tokio::Task>::write", false, Library),
+            ("<str>::trim", false, Library),
+            ("<tokio::Task>::run", false, Own),
             ("test::run_test", false, Runner),
             ("x.org/a/b/c.(*T).Get", true, Library),
             ("x.org/a/bc.Get", true, Own),
