@@ -299,6 +299,10 @@ fn named_in<'f>(output: &Path, files: &[&'f Path]) -> Vec<&'f Path> {
             let mut words = bytes[..end].rsplit(|byte| !is_in_name(byte));
             let stem = words.next().unwrap_or_default();
             let has_dir = bytes[..end - stem.len()].ends_with(b"/");
+            // Cargo names a source with its directory. Go has type names such as `tls.rsaKey`.
+            if kind == "rs" && !has_dir {
+                continue;
+            }
             let dirs = names.entry((Some(stem), kind)).or_default();
             dirs.insert(words.next().filter(|_| has_dir));
         }
@@ -352,7 +356,7 @@ mod tests {
     fn a_name_in_another_directory_is_not_a_source() {
         let dir = tempfile::tempdir().unwrap();
         let at = |name: &str| dir.path().join(name);
-        fs::write(at("etcd"), "\0/src/raft/node.go\0crypto/tls.rsaKey").unwrap();
+        fs::write(at("etcd"), "\0/src/raft/node.go\0crypto/tls.rsaKey\0*tls.rsaKey").unwrap();
         let files = ["raft/node.go", "tests/node.go", "tests/tls.rs"].map(at);
         let files = files.each_ref().map(PathBuf::as_path);
         assert_eq!(named_in(&at("etcd"), &files), files[..1]);
