@@ -312,14 +312,33 @@ fn named_in<'f>(output: &Path, files: &[&'f Path]) -> Vec<&'f Path> {
         let Some((dirs, dir)) = names.get(&(stem(file), kind(file))).zip(file.parent()) else {
             return false;
         };
+        if let Some(module) = go_module(file) {
+            // A Go program lists its modules, and has the full path of a file that was built alone.
+            let has = |text: &[u8]| memmem::find(&bytes, text).is_some();
+            return has(format!("\t{module}\t").as_bytes())
+                || has(file.as_os_str().as_encoded_bytes());
+        }
         // The top of a project may have had another name during the build.
-        let is_top = output.starts_with(dir) || dir.join("go.mod").exists();
+        let is_top = output.starts_with(dir);
         let own = dir.file_name().map(|name| name.as_encoded_bytes());
         let fits =
             |named: &Option<&[u8]>| matches!(named, None | Some(b"." | b"..")) || *named == own;
         is_top || extension(file) == "so" || dirs.iter().any(fits)
     };
     files.iter().copied().filter(is_named).collect()
+}
+
+/// Returns the name of the module of `file`, if that is a Go source in one.
+fn go_module(file: &Path) -> Option<String> {
+    let mut dirs = file.ancestors().filter(|_| extension(file) == "go");
+    let text = dirs.find_map(|dir| fs::read_to_string(dir.join("go.mod")).ok())?;
+    let line = text.lines().find_map(|line| line.strip_prefix("module"))?;
+    Some(
+        line.split_whitespace()
+            .next()?
+            .trim_matches('"')
+            .to_string(),
+    )
 }
 
 /// Returns the files below `root`, apart from hidden ones, caches, installed packages and saved runs.
@@ -356,10 +375,19 @@ mod tests {
     fn a_name_in_another_directory_is_not_a_source() {
         let dir = tempfile::tempdir().unwrap();
         let at = |name: &str| dir.path().join(name);
-        fs::write(at("etcd"), "\0/src/raft/node.go\0crypto/tls.rsaKey\0*tls.rsaKey").unwrap();
+        fs::write(
+            at("etcd"),
+            "\0/src/raft/node.go\0crypto/tls.rsaKey\0*tls.rsaKey",
+        )
+        .unwrap();
         let files = ["raft/node.go", "tests/node.go", "tests/tls.rs"].map(at);
         let files = files.each_ref().map(PathBuf::as_path);
         assert_eq!(named_in(&at("etcd"), &files), files[..1]);
+
+        fs::write(at("go.mod"), "module x.org/app\n").unwrap();
+        assert!(named_in(&at("etcd"), &files).is_empty());
+        fs::write(at("app"), "mod\tx.org/app\t(devel)\0/app/raft/node.go").unwrap();
+        assert!(named_in(&at("app"), &files).contains(&files[0]));
     }
 
     #[test]
