@@ -54,6 +54,6 @@ mkdir "$work/js"
 ln -s "$linters/js/node_modules" "$work/js"
 cp --parents "${javascript[@]}" "$work/js"
 (cd "$work/js" && node_modules/.bin/eslint --config .ci/eslint.config.mjs --max-warnings 0 "${javascript[@]}")
-(cd "$work/js" && node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --module nodenext "${javascript[@]}")
+(cd "$work/js" && node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --types node --module nodenext "${javascript[@]}")
 echo "checked ${#shell[@]} shell scripts, ${#python[@]} Python files and ${#javascript[@]} JavaScript files"
 .ci/slow_record.py check

@@ -28,4 +28,6 @@ available: { max_gap: 3s }
 never:
   - { event: election-started, after: 5500ms }
 sometimes: [leader-changed]
+# The first transfer is meant to stall, and the last to be rejected.
+allow_untested: [transfer-leader/1, transfer-leader/3]
 sensitivity: { with: { bugs: [follow-the-hint] }, violation: never, within_seeds: 20 }

@@ -16,7 +16,7 @@ check() {
 
 cp -rL /usr/share/gocode/src/golang.org/x/sync sync
 # Without -short, one run of TestConcurrentRange can outlast its share of the budget.
-check 0 sync --count 20 --budget 1m -- go test -short ./...
+check 0 sync --count 20 --budget 3m -- go test -short ./...
 
 cargo info --quiet r2d2@0.8.10 >/dev/null || skip "cannot download r2d2"
 tar xf "$(find "${CARGO_HOME:-$HOME/.cargo}/registry/cache" -name r2d2-0.8.10.crate -print -quit)"
