@@ -64,7 +64,7 @@ fn hash_sources(root: &Path) -> io::Result<String> {
         hasher.update(fs::read(file)?);
         hasher.update([0]);
     }
-    Ok(hex::encode(hasher.finalize()))
+    Ok(hasher.finalize().map(|byte| format!("{byte:02x}")).concat())
 }
 
 /// Returns the workspace's manifest and the directories of its crates.
