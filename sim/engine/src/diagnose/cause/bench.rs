@@ -119,7 +119,7 @@ impl<'a> Bench<'a> {
         Ok(self.observe(experiment)?.fails())
     }
 
-    /// Runs `experiment` to answer `question`.
+    /// Runs `experiment`, and returns the observations that `question` selects.
     pub(super) fn execute(
         &mut self,
         mut experiment: Experiment,
