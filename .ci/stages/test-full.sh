@@ -3,7 +3,7 @@
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
-install_debian cmake gdb golang-go openjdk-17-jdk-headless python3-pytest
+install_debian cmake gdb golang-go musl-tools openjdk-17-jdk-headless python3-pytest ruby time
 fetch_etcd
 build_debug
 build_release

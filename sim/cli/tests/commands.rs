@@ -82,6 +82,8 @@ mod process_ids;
 mod process_trees;
 mod program_evidence;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod program_output;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod project;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod python;

@@ -215,7 +215,7 @@ fn full_a_go_program_has_lines_and_goroutines_even_if_it_is_stripped() {
         );
         let line = node.position("node.go", "lock.Lock()");
         assert_has(
-            &node.run("deadlock", "run x.yaml", 4),
+            &node.run("deadlock", "run x.yaml --verbose", 4),
             &["s:\n  3 goroutines\n", "Lock (inlined)", &line],
         );
     }

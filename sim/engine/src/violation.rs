@@ -139,16 +139,17 @@ impl Target {
     }
 
     /// Returns true if a violation of the right checker is this one. A stored cause may lack the last
-    /// parts of the current one. `causes` are its stable form and that of its fingerprint.
+    /// parts of the current one. `causes` are its stable form and that of its fingerprint, under each
+    /// name that it has had.
     fn matches(
         &self,
         kind: &str,
-        (causes, family): ([Option<&str>; 2], Option<&str>),
+        (causes, family): (&[String], Option<&str>),
         mentions: impl Fn(&str) -> bool,
     ) -> bool {
         let has_cause = |wanted: &String| {
             let wanted = without_line(wanted);
-            causes.into_iter().flatten().map(without_line).any(|cause| {
+            causes.iter().map(|cause| without_line(cause)).any(|cause| {
                 let rest = cause.strip_prefix(&wanted);
                 rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
             })
@@ -166,12 +167,11 @@ impl Target {
             .as_ref()
             .map_or("", |symptom| &symptom.summary);
         let mentions = |text: &str| finding.witness.summary.contains(text) || stated.contains(text);
-        let causes = [stable_cause_of(finding), cause_of(finding)];
-        self.matches(
-            finding.kind,
-            (causes.each_ref().map(Option::as_deref), family_of(finding)),
-            mentions,
-        )
+        let former = Vec::from_iter(finding.former_findings());
+        let names = [finding].into_iter().chain(&former);
+        let causes = names.flat_map(|named| [stable_cause_of(named), cause_of(named)]);
+        let causes = Vec::from_iter(causes.flatten());
+        self.matches(finding.kind, (&causes, family_of(finding)), mentions)
     }
 
     /// Returns whether the result of a run has this violation.
@@ -185,11 +185,12 @@ impl Target {
             .violations()
             .filter(|finding| finding.checker == self.violation.checker);
         own.find(|finding| {
-            self.matches(
-                &finding.kind,
-                (causes_in(finding), finding.family()),
-                |text| finding.mentions(text),
-            )
+            let former = Vec::from_iter(finding.former_findings());
+            let causes = [*finding].into_iter().chain(&former).flat_map(causes_in);
+            let causes = Vec::from_iter(causes.flatten().map(str::to_string));
+            self.matches(&finding.kind, (&causes, finding.family()), |text| {
+                finding.mentions(text)
+            })
         })
     }
 

@@ -43,8 +43,7 @@ pub struct Identity {
     /// The function that crashed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub function: Option<String>,
-    /// The error that began a crash, if the subject may be unrelated output: a failed assertion, or
-    /// else the signal.
+    /// The error that began a crash, as the program has printed it, or else the signal.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_error: Option<String>,
     /// The condition that a test program has reported as failed. It is in no fingerprint.
@@ -53,6 +52,10 @@ pub struct Identity {
     /// The first test of a command that failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub test: Option<String>,
+    /// The other identities that release 0c36d01e may have given this failure. Stored files have only
+    /// hashes of those, so the run must supply them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub former: Vec<Identity>,
 }
 
 impl Identity {
@@ -63,6 +66,19 @@ impl Identity {
             function,
             ..Subject::Error(message).into()
         }
+    }
+
+    /// Sets [`Identity::former`] to those of `candidates` that differ from this and from each other.
+    #[must_use]
+    pub fn formerly(mut self, candidates: impl IntoIterator<Item = Identity>) -> Identity {
+        let mut former = Vec::new();
+        for candidate in candidates {
+            if candidate != self && !former.contains(&candidate) {
+                former.push(candidate);
+            }
+        }
+        self.former = former;
+        self
     }
 }
 
@@ -75,6 +91,7 @@ impl From<Subject> for Identity {
             first_error: None,
             condition: None,
             test: None,
+            former: Vec::new(),
         }
     }
 }

@@ -60,6 +60,7 @@ mod places;
 mod probed_state;
 mod resend;
 mod rng;
+mod severity;
 pub mod stacks;
 mod stall;
 mod state_difference;
@@ -110,6 +111,7 @@ pub use places::{
 pub use probed_state::ProbedState;
 pub use resend::{Agreement, Answer, Comparison, OWN_SERVER, ResendRecord, Status, StoreCount};
 pub use rng::{SeededStream, stream};
+pub use severity::{LineSeverity, is_lead, severity_of};
 pub use stall::Stall;
 pub use state_difference::{ReplicaValue, StateDifference};
 pub use stats::{Latency, OpCounts, Recovery, RunStats};

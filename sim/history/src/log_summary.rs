@@ -24,6 +24,9 @@ pub struct LogSummary {
     pub sources: BTreeMap<String, Vec<ValueSource>>,
     /// The first line of each kind that reads like an error, in order of time.
     pub errors: Vec<ErrorLine>,
+    /// The first relevant error of each node that is not ready at the end, or in a dry run of each node.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub node_errors: BTreeMap<NodeId, String>,
     /// For each command, the first tests that all of its passing executions have skipped.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub skipped_tests: BTreeMap<String, Vec<String>>,

@@ -52,7 +52,7 @@ pub struct Stack {
     pub frames: Vec<Frame>,
     /// True if further callers follow the last frame.
     pub is_truncated: bool,
-    /// The index of the innermost frame outside the runtime and any crash handler.
+    /// The index of the innermost frame outside the runtime and any handler or report of a crash.
     pub focus: usize,
     /// True if a thread crashed, computes without end, or holds or waits for a contended lock.
     pub is_suspect: bool,
@@ -73,6 +73,9 @@ pub struct ThreadState {
     /// True if it only waits for a connection, or for a request on one that it has accepted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub awaits_request: bool,
+    /// True if it is not the main thread, sleeps, and has never used a connection or written anything.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_dormant: bool,
 }
 
 impl ThreadState {

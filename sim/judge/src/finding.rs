@@ -26,6 +26,8 @@ pub struct Finding {
     pub condition: Option<String>,
     /// See [`Identity::test`].
     pub test: Option<String>,
+    /// See [`Identity::former`].
+    pub former: Vec<Identity>,
     /// The way in which a result is wrong, if that can be proved.
     pub symptom: Option<Symptom>,
     /// The evidence that reports show.
@@ -45,6 +47,7 @@ impl Finding {
             first_error: None,
             condition: None,
             test: None,
+            former: Vec::new(),
             symptom: Symptom::stated(checker, &witness),
             witness,
         }
@@ -60,7 +63,25 @@ impl Finding {
             first_error: identity.first_error,
             condition: identity.condition,
             test: identity.test,
+            former: identity.former,
             ..self
+        }
+    }
+
+    /// Returns this finding with each of its [former](Identity::former) identities.
+    pub fn former_findings(&self) -> impl Iterator<Item = Finding> {
+        self.former.iter().map(|identity| {
+            let mut former = self.clone().with_identity(identity.clone());
+            former.witness.summary = identity.to_string();
+            former.describe_crash();
+            former
+        })
+    }
+
+    /// Sets the symptom, if this is a crash whose first error is known.
+    pub(crate) fn describe_crash(&mut self) {
+        if let Some((host, error)) = self.host.zip(self.first_error.as_ref()) {
+            self.symptom = Some(Symptom::of_crash(host, self.function.as_deref(), error));
         }
     }
 

@@ -1,7 +1,7 @@
 //! Checks that every node that should be running at the end of a run is also ready.
 
 use crate::{Verdict, Witness};
-use squall_history::{EntryKind, Event, EventKind, EventSubject, NodeId, SimTime, View};
+use squall_history::{EntryKind, Event, EventKind, EventSubject, NodeId, Notice, SimTime, View};
 use std::fmt;
 
 /// The event recorded at the end of a run for a member that has never been ready.
@@ -38,7 +38,8 @@ pub(crate) fn check_readiness(view: &View<'_>) -> Verdict {
     if let Some(nodes) = nodes_with(view, NOT_REJOINED) {
         let summary = format!(
             "{nodes} worked earlier, but did not become ready to serve after the faults ended. If recovery \
-             is only slow, raise `liveness.overtime`"
+             is only slow, raise `liveness.overtime`{}",
+            nodes.describe_error(view)
         );
         let witness = Witness::new("not-rejoined", nodes.since, vec![], summary);
         return witness.with_nodes(nodes.ids).into();
@@ -54,7 +55,8 @@ pub(crate) fn check_readiness(view: &View<'_>) -> Verdict {
             "{nodes} never became ready to serve, so only part of the cluster was tested. Check the node \
              logs and, in a system file, `ready` and `ports`; a role that serves no requests needs \
              `clients: false`. Leave unused nodes out of the cluster, and use enough keys for \
-             every shard. If startup is only slow, raise `liveness.overtime`"
+             every shard. If startup is only slow, raise `liveness.overtime`{}",
+            nodes.describe_error(view)
         ))
     })
 }
@@ -65,6 +67,22 @@ struct AffectedNodes {
     since: SimTime,
     /// This is never empty.
     ids: Vec<NodeId>,
+}
+
+impl AffectedNodes {
+    /// Returns a sentence with the first error that one of the nodes has printed, or else nothing.
+    fn describe_error(&self, view: &View<'_>) -> String {
+        let error = view.entries().find_map(|(_, entry)| {
+            let Notice::Logs(summary) = entry.what.notice()? else {
+                return None;
+            };
+            let mut errors = summary.node_errors.iter();
+            errors.find(|(node, _)| self.ids.contains(node))
+        });
+        error.map_or(String::new(), |(node, text)| {
+            format!(". {node} printed: {text}")
+        })
+    }
 }
 
 impl fmt::Display for AffectedNodes {

@@ -159,10 +159,15 @@ impl KnownFailure {
             })
     }
 
+    /// Like [`KnownFailure::names`], for any fingerprint that `finding` has had.
+    fn names_finding(&self, scenario: &str, finding: &RunFinding) -> bool {
+        let mut fingerprints = finding.fingerprints();
+        fingerprints.any(|fingerprint| self.names(scenario, fingerprint))
+    }
+
     /// Like [`KnownFailure::names`], but the entry's bug must also show itself in this way.
     fn resembles(&self, scenario: &str, finding: &RunFinding) -> bool {
-        self.names(scenario, &finding.fingerprint)
-            && self.bug.iter().all(|it| finding.resembles(it))
+        self.names_finding(scenario, finding) && self.bug.iter().all(|it| finding.resembles(it))
     }
 
     /// Returns true if the entry has a condition that only the details of a run can decide.
@@ -177,7 +182,7 @@ impl KnownFailure {
     }
 
     fn matches(&self, symptom: &Attributed, all: &[Attributed], record: &RunResult) -> bool {
-        self.names(&record.scenario, &symptom.finding.fingerprint)
+        self.names_finding(&record.scenario, &symptom.finding)
             && self.unmet_key(symptom, all, record).is_none()
     }
 
@@ -188,7 +193,8 @@ impl KnownFailure {
         all: &[Attributed],
         record: &RunResult,
     ) -> Option<&'static str> {
-        let run_has = |known: &str| all.iter().any(|it| covers(known, &it.finding.fingerprint));
+        let fingerprints = || all.iter().flat_map(|it| it.finding.fingerprints());
+        let run_has = |known: &str| fingerprints().any(|found| covers(known, found));
         let is_quoted = |text: &str| symptom.finding.mentions(text);
         let took_effect = |fault: &str| record.fault_took_effect(fault);
         let occurred = |event: &str| record.events.get(event) > Some(&0);

@@ -14,7 +14,7 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::DynSort;
-use squall_history::{NodeId, Party, SimTime, line_template};
+use squall_history::{LineSeverity, NodeId, Party, SimTime, line_template, severity_of};
 use squall_wire::TraceEvent;
 use std::{
     cmp::Reverse,
@@ -28,22 +28,6 @@ const LINE_MAX: usize = 200;
 const ALARMING_MAX: usize = 6;
 /// The same if no line has an alarming word.
 const ORDINARY_MAX: usize = 3;
-
-/// The parts of words that make a line more likely to matter.
-const ALARMING: [&str; 12] = [
-    "abort",
-    "assert",
-    "cannot",
-    "corrupt",
-    "denied",
-    "error",
-    "exception",
-    "fail",
-    "fatal",
-    "invalid",
-    "panic",
-    "warn",
-];
 
 /// Returns the lines that nodes wrote, each with its node.
 fn node_lines(output: &[TraceEvent]) -> impl Iterator<Item = (NodeId, &TraceEvent)> {
@@ -106,17 +90,16 @@ pub(crate) struct NewLines {
 }
 
 fn is_alarming(line: &NewLine) -> bool {
-    // An indented line is usually a frame of a backtrace.
-    let text = line.text.to_lowercase();
-    !text.starts_with(' ') && ALARMING.iter().any(|word| text.contains(word))
+    severity_of(&line.text) >= Some(LineSeverity::Warning)
 }
 
 impl NewLines {
-    /// Returns the row of the earliest line that reads like an error.
+    /// Returns the row of the earliest error, or else of the earliest warning.
     pub(crate) fn first_error(&self, names: &NodeNames) -> Option<String> {
-        self.rows(names)
-            .into_iter()
-            .nth(self.lines.iter().position(is_alarming)?)
+        let is_error = |line: &NewLine| severity_of(&line.text) > Some(LineSeverity::Warning);
+        let first = self.lines.iter().position(is_error);
+        let first = first.or(self.lines.iter().position(is_alarming))?;
+        self.rows(names).into_iter().nth(first)
     }
 
     /// Selects from the lines of `output` whose templates are not `known`. Returns `None` if there

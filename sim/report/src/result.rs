@@ -2,6 +2,7 @@
 
 pub(crate) mod claims;
 pub(crate) mod examined;
+mod former;
 mod line;
 mod stored;
 
@@ -17,6 +18,7 @@ use crate::{
 };
 use claims::Claims;
 use examined::Examined;
+use former::FormerName;
 use serde::{Deserialize, Serialize};
 use squall_collections::{Collect, DynSort};
 use squall_history::{
@@ -91,6 +93,9 @@ pub struct RunFinding {
     /// The fingerprint without line numbers and unrelated output, if it has any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stable_name: Option<String>,
+    /// The other names that release 0c36d01e may have given the failure of a program.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) former: Vec<FormerName>,
     /// The key that groups findings with the same probable cause.
     #[serde(deserialize_with = "read_fingerprints")]
     pub fingerprint: String,
@@ -133,6 +138,7 @@ impl RunFinding {
             test: None,
             assertion: None,
             stable_name: None,
+            former: Vec::new(),
             fingerprint: format!("{checker}/{kind}"),
             label: checker.to_string(),
             summary,
@@ -161,6 +167,7 @@ impl RunFinding {
         let stable =
             cause::stable_cause_of(found).map(|it| format!("{}/{it}", finding.violation()));
         finding.stable_name = stable.filter(|it| *it != finding.fingerprint);
+        finding.former = FormerName::all_of(checker, found);
         finding
     }
 
@@ -210,7 +217,10 @@ impl RunFinding {
 
     /// Returns whether the reason or the summary contains `text`.
     pub fn mentions(&self, text: &str) -> bool {
-        self.summary.contains(text) || self.reason().contains(text)
+        let was_quoted = |former: &FormerName| former.summary.contains(text);
+        self.summary.contains(text)
+            || self.reason().contains(text)
+            || self.former.iter().any(was_quoted)
     }
 
     /// Returns `CHECKER/KIND`.

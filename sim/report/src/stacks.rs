@@ -39,10 +39,12 @@ impl StackLimits {
         lists_idle: true,
         lists_runtime: true,
     };
-    /// Like [`StackLimits::RUN`], without idle threads.
+    /// Only the busy threads, each with the innermost frame of the program itself.
     pub const BRIEF: StackLimits = StackLimits {
         stacks: 3,
+        frames: 1,
         lists_idle: false,
+        lists_runtime: false,
         ..StackLimits::RUN
     };
     pub(crate) const SWEEP: StackLimits = StackLimits {
@@ -79,7 +81,13 @@ pub(crate) fn format_named_stacks(
             && (dump.reason != DumpReason::Aborted || limits == StackLimits::BRIEF);
         let is_folded =
             |it: &&Stack| folds && (is_idle(it) || (!limits.lists_runtime && is_in_runtime(it)));
-        let (idle, active): (Vec<_>, Vec<_>) = dump.stacks.iter().partition(is_folded);
+        let (mut idle, mut active): (Vec<_>, Vec<_>) = dump.stacks.iter().partition(is_folded);
+        if active.is_empty()
+            && dump.reason == DumpReason::Aborted
+            && let Some(main) = idle.iter().position(|stack| !is_dormant(stack))
+        {
+            active.push(idle.remove(main));
+        }
         if limits.lists_idle || !active.is_empty() {
             lines.push(format!("{}:", title(dump, names)));
         }
@@ -100,7 +108,9 @@ pub(crate) fn format_named_stacks(
             ));
         }
     }
-    if hidden > 0 {
+    if limits == StackLimits::BRIEF && (hidden > 0 || !lines.is_empty()) {
+        lines.push("The saved run's stacks.txt has the whole stacks.".to_string());
+    } else if hidden > 0 {
         lines.push(format!(
             "The saved run's stacks.txt has {}.",
             count(hidden as u64, "more stack")
@@ -126,7 +136,7 @@ const IDLE_CALLS: [&str; 9] = [
 ];
 
 /// Returns whether the threads wait for a connection, a request, an event, a signal or a child, or are
-/// a pool that waits on a condition variable.
+/// a pool that waits on a condition variable, or are dormant.
 pub(crate) fn is_idle(stack: &Stack) -> bool {
     let runtime = stack.frames.iter().take(stack.focus.max(1));
     let mut calls = runtime.filter_map(|it| Some(it.function.as_ref()?.to_lowercase()));
@@ -136,7 +146,12 @@ pub(crate) fn is_idle(stack: &Stack) -> bool {
     };
     let awaits_requests =
         !stack.threads.is_empty() && stack.threads.iter().all(|it| it.awaits_request);
-    !stack.is_suspect && (awaits_requests || calls.any(waits))
+    !stack.is_suspect && (awaits_requests || is_dormant(stack) || calls.any(waits))
+}
+
+/// Returns whether the threads have never had any work.
+fn is_dormant(stack: &Stack) -> bool {
+    !stack.threads.is_empty() && stack.threads.iter().all(|thread| thread.is_dormant)
 }
 
 /// Returns whether the threads are the runtime's own, such as those of a garbage collector.
@@ -236,7 +251,8 @@ fn frames(stack: &Stack, limits: StackLimits) -> Vec<String> {
     let shown = all.iter().skip(first).take(limit);
     let mut lines =
         Vec::from_iter(shown.map(|(index, it)| format!("    #{index:<2} {}", frame(it))));
-    if stack.is_truncated || first + lines.len() < all.len() {
+    let has_more = stack.is_truncated || first + lines.len() < all.len();
+    if has_more && limits != StackLimits::BRIEF {
         lines.push("    ...".to_string());
     }
     lines

@@ -208,7 +208,8 @@ pub fn run_to_with_stacks(
     at: SimTime,
     stacks: Option<Arc<StackLog>>,
 ) -> Result<(Run, Option<RunSnapshot>), RunError> {
-    let trace = Arc::new(Trace::new(SimTime(0), at, node_hosts(plan), pack.secrets()));
+    let trace =
+        Arc::new(Trace::new(SimTime(0), at, node_hosts(plan), pack.secrets()).without_logs());
     let schema = pack.catalog().load_schema();
     let observer = Observer {
         tap: Some(trace.clone()),

@@ -154,6 +154,7 @@ pub use record::{
     call_survey::{BUG_REACHED, BUG_TRIGGERED, CallSurvey},
     disk_survey::{DiskSurvey, NodeFiles},
     divergence::{ReplicaState, StateMeasure},
+    error_lines::HealthyLines,
     history_sink::HistorySink,
     invariants::{CapturedGroup, CapturedValues, InvariantRule},
     io_tracker::{CLIENT_SIDE_ROUTING, NO_PEER_MESSAGES, RESTART_WITHOUT_DISK_READ},

@@ -27,6 +27,8 @@ pub(crate) type HealthCheck =
 pub(crate) struct NodeState {
     /// Set while the current process has declared that it is not ready.
     pub(crate) starting: Option<Diagnosis>,
+    /// The source of the first relevant error that the latest process has printed.
+    error_source: Option<Box<dyn Fn() -> Option<String> + Send>>,
     /// True once any process of the node has reported that it is ready.
     pub(crate) was_ever_ready: bool,
     /// True if a process has reported that it is ready since the disk was last empty.
@@ -98,6 +100,11 @@ impl NodeState {
         self.has_failed = self.is_failing;
     }
 
+    /// Returns the first relevant error that the latest process has printed.
+    pub(crate) fn printed_error(&self) -> Option<String> {
+        self.error_source.as_ref()?()
+    }
+
     /// Returns whether the node has restarted, and does not serve yet.
     pub(crate) fn is_recovering(&self) -> bool {
         self.boots > 1 && (self.starting.is_some() || !self.has_served)
@@ -135,6 +142,11 @@ impl Lifecycle {
     /// that `diagnosis` returns. A run that ends while a node is not ready is not valid.
     pub fn set_starting(&self, diagnosis: impl Fn() -> String + Send + 'static) {
         self.state.lock().starting = Some(Box::new(diagnosis));
+    }
+
+    /// Declares the function that returns the first relevant error in the output of the process.
+    pub fn set_error_source(&self, source: impl Fn() -> Option<String> + Send + 'static) {
+        self.state.lock().error_source = Some(Box::new(source));
     }
 
     /// Reports that the process is ready to serve clients.

@@ -108,6 +108,14 @@ impl Membership {
         machine.is_running(machine.node(node)) && self.state(node).starting.is_some()
     }
 
+    /// Adds the first relevant error that the node has printed to the summary of the output.
+    pub(crate) fn note_printed_error(&self, node: NodeId) {
+        let error = self.state(node).printed_error();
+        if let Some(error) = error {
+            self.context.recorder.note_node_error(node, error);
+        }
+    }
+
     /// Aborts the run if an initial node has never been ready, and faults cannot be the reason:
     /// either the plan has none, or no node at all has been ready although they have ended.
     pub(crate) async fn require_readiness(&self) {

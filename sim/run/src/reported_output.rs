@@ -2,7 +2,10 @@
 
 use crate::{
     pack::Reporter,
-    record::invariants::{CapturedValues, Source},
+    record::{
+        error_lines::HealthyLines,
+        invariants::{CapturedValues, Source},
+    },
 };
 use squall_history::{NodeEvent, Observation};
 
@@ -45,6 +48,11 @@ impl Reporter {
         if self.is_alive() {
             (self.context.recorder).set_unfinished(self.node, observations);
         }
+    }
+
+    /// Returns the errors that the nodes of this run have printed and remained healthy.
+    pub fn healthy_lines(&self) -> HealthyLines {
+        self.context.recorder.healthy_lines.clone()
     }
 
     /// Notes a line that reads like an error. It is ignored if the process has been killed.

@@ -74,6 +74,7 @@ mod platform;
 mod program;
 mod script;
 mod secrets;
+mod terminal;
 mod traffic;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod unavailable;
@@ -102,6 +103,7 @@ pub use program::{
     Program, Project, Requirement, RunOptions, SDK_MESSAGE_MAX, UnavailableCalls,
 };
 pub use secrets::{add_secret_texts, add_secret_variable, secrets_of};
+pub use terminal::as_shown;
 pub use traffic::{Exchange, Outage, Reply, Traffic};
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 pub use unavailable::prepare_stalls;

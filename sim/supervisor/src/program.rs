@@ -177,6 +177,8 @@ impl fmt::Display for Exit {
 pub enum ProcessEvent<'a> {
     /// The process wrote a line to descriptor 2, even if that is redirected.
     ErrorLine(&'a str),
+    /// The program has printed a line to its standard output, which this process has ended.
+    OutputLine(&'a str),
     /// The process named this absolute path in a system call.
     LookedUp(&'a str),
     /// A test has not found this path outside its project.
@@ -243,6 +245,11 @@ pub enum ProcessEvent<'a> {
         /// True if it is the program's first process.
         is_first: bool,
     },
+    /// The program has printed this line. Unlike the lines that are read, it has any escape sequences
+    /// and secrets.
+    Printed(OutputStream, &'a str),
+    /// The process writes its standard output by line, but would not do so to a pipe.
+    WritesByLine,
     /// The next line of the program's output is not a whole one: it has no newline, is a piece of a
     /// longer one, or continues what a failed process left unfinished.
     PrintsFragment,
@@ -282,8 +289,10 @@ pub struct ProcessEnd<'a> {
     pub exit: Exit,
     /// True if the whole program ends with it.
     pub ends_program: bool,
-    /// The function in which the process crashed, if the files that it has loaded name it.
+    /// The function in which a crash began, if the files that the process has loaded name it.
     pub function: Option<&'a str>,
+    /// The function in which it ended, which differs if the program has code to report a failure.
+    pub innermost_function: Option<&'a str>,
     /// The unavailable calls of the whole program, or of the command that the process belongs to.
     pub unavailable: &'a UnavailableCalls,
     pub(crate) signals_from_others: u64,
@@ -345,7 +354,7 @@ pub struct RunOptions {
 
 pub(crate) type TestSelection = Pin<Box<dyn Future<Output = String> + Send>>;
 
-/// A function that receives each line of output.
+/// A function that receives each line of output, [as a terminal would show it](crate::as_shown).
 pub(crate) type OutputFn = Box<dyn FnMut(OutputStream, &str) + Send>;
 
 /// A request to run a command alongside a program. Dropping the receiver of `exit` kills the command.

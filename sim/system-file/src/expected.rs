@@ -30,9 +30,14 @@ impl ExpectedFailure {
         let mut identity = identity_of(incident);
         identity.function = None;
         let error = identity.to_string();
+        let former = Vec::from_iter(identity.former.into_iter().map(|mut former| {
+            former.function = None;
+            former.to_string()
+        }));
         let mut lines = incident
             .output
             .iter()
+            .chain(&former)
             .map(String::as_str)
             .chain([&*error, &incident.message]);
         self.kind.0 == incident.kind

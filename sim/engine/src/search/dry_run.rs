@@ -1,7 +1,8 @@
 //! Runs the user's tests without faults, before any run that has some.
 //!
 //! A test that the service never serves would otherwise look like a service that does not recover.
-//! Any other failure gets a note. It may be a bug of the service, which the runs then save.
+//! A suite that cannot start has no requests to pair. Any other failure gets a note. It may be a bug of
+//! the service, which the runs then save.
 
 use super::{cache::Cache, probes::LIMITS};
 use crate::{
@@ -14,7 +15,9 @@ use crate::{
     scenario::{self, LoadedScenario},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{ExecutionRecord, ExecutionStatus, Party, Reply, executions};
+use squall_history::{
+    ExecutionRecord, ExecutionStatus, NodeId, Party, Reply, executions, log_summary,
+};
 use squall_report::escape_line;
 use squall_run::{TraceEvent, Trial};
 use squall_scenario::{Expect, Scenario};
@@ -81,7 +84,12 @@ impl DryRuns {
         let may_share = pack.may_share_process();
         match executor.call(DryRunTask(text), Isolation::Fresh { may_share }) {
             Ok(Finding::Unserved(report)) => return Err(Error::TestsFail(report)),
-            Ok(Finding::Failed(message)) => {
+            Ok(Finding::NotStarted(message)) if scenario.has_recorded_nothing() => {
+                let advice =
+                    "They sent no request and ran no test. `squall run` shows their output.";
+                return Err(Error::TestsFail(format!("{}\n{advice}", title(&message))));
+            }
+            Ok(Finding::Failed(message) | Finding::NotStarted(message)) => {
                 systems.report_measured(&format!("note: {}", title(&message)))
             }
             Ok(Finding::Nothing) => cache
@@ -104,6 +112,8 @@ pub(crate) enum Finding {
     Nothing,
     /// A command was served, but failed with this message.
     Failed(String),
+    /// A command failed with this message before its first request and its first test.
+    NotStarted(String),
     /// A command was never served. The text has its output and that of the nodes.
     Unserved(String),
 }
@@ -138,15 +148,22 @@ impl Task for DryRunTask {
         last.retain(|_, execution| {
             execution.status != ExecutionStatus::Passed && !execution.has_hung
         });
-        Ok(
-            match last.values().find(|execution| is_unserved(execution)) {
-                Some(unserved) => Finding::Unserved(describe(unserved, &recording.output())),
-                None => last.pop_first().map_or(Finding::Nothing, |(_, execution)| {
-                    Finding::Failed(execution.message)
-                }),
-            },
-        )
+        if let Some(unserved) = last.values().find(|execution| is_unserved(execution)) {
+            let errors = log_summary(&run.history).unwrap_or_default().node_errors;
+            let report = describe(unserved, &recording.output(), &errors);
+            return Ok(Finding::Unserved(report));
+        }
+        Ok(match last.pop_first() {
+            Some((_, execution)) if has_started(&execution) => Finding::Failed(execution.message),
+            Some((_, execution)) => Finding::NotStarted(execution.message),
+            None => Finding::Nothing,
+        })
     }
+}
+
+/// Returns whether a failed execution has sent a request, or has reported the result of a test.
+fn has_started(execution: &ExecutionRecord) -> bool {
+    !execution.periods.is_empty() || !execution.failed.is_empty() || !execution.passed.is_empty()
 }
 
 /// Returns whether a failed execution ended with an error.
@@ -155,7 +172,11 @@ fn is_unserved(execution: &ExecutionRecord) -> bool {
     last.is_some_and(|period| period.has(Reply::Error) || period.has(Reply::Refused))
 }
 
-fn describe(execution: &ExecutionRecord, output: &[TraceEvent]) -> String {
+fn describe(
+    execution: &ExecutionRecord,
+    output: &[TraceEvent],
+    errors: &BTreeMap<NodeId, String>,
+) -> String {
     let advice = if execution
         .periods
         .iter()
@@ -166,6 +187,9 @@ fn describe(execution: &ExecutionRecord, output: &[TraceEvent]) -> String {
         "Its connections are refused. Check that it uses a node's address and port"
     };
     let mut text = format!("{}\n{advice}.", title(&execution.message));
+    for (node, error) in errors.iter().take(NODES_MAX) {
+        text += &format!("\n{node} printed: {}", escape_line(error));
+    }
     let mut add_lines = |label: String, is_wanted: &dyn Fn(&TraceEvent) -> bool| {
         let lines = Vec::from_iter(output.iter().filter(|line| is_wanted(line)));
         text.extend((!lines.is_empty()).then(|| format!("\nthe last output of {label}:")));

@@ -1,6 +1,6 @@
 //! The interface of a rule about programs, and the evidence that rules read.
 
-use crate::{Witness, finding::Finding, stored::hosts_in, symptom::Symptom};
+use crate::{Witness, finding::Finding, stored::hosts_in};
 use squall_collections::DynSort;
 use squall_history::{
     ClientId, Comparison, ExecutionStatus, Identity, Incident, IncidentKind, Notice, Party,
@@ -70,9 +70,7 @@ pub(super) fn finding(host: Party, identity: Identity, witness: Witness, message
     if finding.assertion().is_none() {
         finding.witness.hosts.extend(hosts_in(message));
     }
-    if let Some(error) = &finding.first_error {
-        finding.symptom = Some(Symptom::of_crash(host, finding.function.as_deref(), error));
-    }
+    finding.describe_crash();
     finding
 }
 

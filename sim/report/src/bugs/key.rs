@@ -126,12 +126,13 @@ impl RunFinding {
 
     /// Returns whether `bug` shows itself as this finding does.
     pub fn resembles(&self, bug: &BugKey) -> bool {
-        if bug.is_former() {
+        let is_alike = if bug.is_former() {
             bug.manifestation == self.former_manifestation()
         } else {
             let own = self.manifestation_at(bug.signature.as_ref());
             bug.manifestation == own || bug.manifestation == without_state(own)
-        }
+        };
+        is_alike || self.former_findings().any(|former| former.resembles(bug))
     }
 
     /// Returns whether this finding resembles `bug`, and its run has the faults that `bug` needs.
@@ -181,10 +182,14 @@ impl RunFinding {
     }
 
     /// Returns each identity under which a stored file may name the bug.
-    pub(crate) fn identities(&self) -> impl Iterator<Item = BugKey> + use<> {
+    pub(crate) fn identities(&self) -> std::vec::IntoIter<BugKey> {
         let current = Some(self.bug()).filter(|it| it.signature.is_some());
         let earlier = Vec::from_iter(current.iter().flat_map(BugKey::earlier_identities));
-        current.into_iter().chain(earlier).chain(self.former_bug())
+        let mut all = Vec::from_iter(current.into_iter().chain(earlier).chain(self.former_bug()));
+        for former in self.former_findings() {
+            all.extend(former.identities());
+        }
+        all.into_iter()
     }
 }
 

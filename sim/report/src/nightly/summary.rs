@@ -173,13 +173,11 @@ impl<'s> Groups<'s> {
         // A known failure that occurs only with new ones has not been resolved.
         for run in sweep.failed_runs() {
             for it in first_violations(&run.result) {
+                let (scenario, severity) = (&run.result.scenario, run.result.severity_of(it));
                 let covering = |bug| {
-                    sweep.known.covering_bug(
-                        &run.result.scenario,
-                        &it.fingerprint,
-                        Some(&bug),
-                        run.result.severity_of(it),
-                    )
+                    it.fingerprints().find_map(|fingerprint| {
+                        (sweep.known).covering_bug(scenario, fingerprint, Some(&bug), severity)
+                    })
                 };
                 let Some(entry) = [it.bug()]
                     .into_iter()

@@ -10,6 +10,8 @@ pub struct CommandFailure {
     pub reason: String,
     /// The lines that the command printed. Those in the middle of a long output are left out.
     pub output: Vec<String>,
+    /// The first relevant error in its whole output.
+    pub error: Option<String>,
     /// True if the command itself reported the failure, and false if it could not run to its end.
     pub is_conclusive: bool,
     /// True if the command was killed at its timeout, and no attempt had ended.
@@ -32,6 +34,7 @@ impl CommandFailure {
         CommandFailure {
             reason: reason.into(),
             output: Vec::new(),
+            error: None,
             notes: Vec::new(),
             is_conclusive: false,
             has_hung: false,
@@ -41,9 +44,9 @@ impl CommandFailure {
         }
     }
 
-    /// Returns the reason and the last line of output.
+    /// Returns the reason and the error, or else the last line of output.
     pub fn summary(&self) -> String {
-        match self.output.last() {
+        match self.error.as_ref().or(self.output.last()) {
             Some(line) => format!("{} after printing: {line}", self.reason),
             None => self.reason.clone(),
         }
@@ -52,10 +55,14 @@ impl CommandFailure {
 
 impl fmt::Display for CommandFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.output[..] {
-            [] => f.write_str(&self.reason),
-            lines => write!(f, "{}. Its output: {}", self.reason, lines.join(" | ")),
-        }?;
+        f.write_str(&self.reason)?;
+        let output = self.output.join(" | ");
+        if let Some(error) = self.error.as_ref().filter(|error| !output.contains(*error)) {
+            write!(f, ". Its error: {error}")?;
+        }
+        if !output.is_empty() {
+            write!(f, ". Its output: {output}")?;
+        }
         self.notes.iter().try_for_each(|note| write!(f, " {note}"))
     }
 }

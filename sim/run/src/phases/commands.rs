@@ -329,13 +329,29 @@ impl Commands<'_> {
             match self.run(step, node).await {
                 Ok(()) => return Ok(()),
                 Err(_) if may_be_disturbed && context.recorder.has_had_faults() => {}
-                Err(failure) => return Err((node, format!("{step} on {node} {failure}"))),
+                Err(failure) => {
+                    let error = self.describe_printed_error(node);
+                    return Err((node, format!("{step} on {node} {failure}{error}")));
+                }
             }
             context.sleep(RETRY_DELAY).await;
             if step.on == Placement::Leader {
                 node = context.recorder.leader().unwrap_or(node);
             }
         }
+    }
+
+    /// Returns a sentence with the error that `node` has printed, or else another running node. It is empty
+    /// if there is none.
+    fn describe_printed_error(self, node: NodeId) -> String {
+        let mut nodes = self.membership.founders();
+        nodes.retain(|id| !self.stays_down(*id));
+        nodes.dyn_sort_by_key(|id| *id != node);
+        let describe = |id| {
+            let error = self.membership.state(id).printed_error()?;
+            Some(format!(". {id} printed: {error}"))
+        };
+        nodes.into_iter().find_map(describe).unwrap_or_default()
     }
 
     /// Returns whether the setup runs during faults, and the service may still suffer from them.

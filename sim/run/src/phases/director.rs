@@ -118,6 +118,9 @@ impl Director {
             .for_each(|id| membership.boot(id));
         if let Some(commands) = self.commands().filter(|_| self.context.trial().is_dry_run) {
             with_background(commands.try_each(), membership.restart_on_request()).await;
+            for node in membership.founders() {
+                membership.note_printed_error(node);
+            }
             return self.finish_at_once();
         }
         if let Some((resend, commands)) = self.context.plan.resend().zip(self.commands()) {

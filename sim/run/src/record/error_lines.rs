@@ -1,10 +1,40 @@
-//! Collects the first line of each kind among those that read like errors.
+//! Collects the kinds of lines that read like errors: the first of each, and those that did no harm.
 
 use squall_history::{ErrorLine, NodeId, SimTime, line_template};
-use std::collections::BTreeSet;
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, Mutex, MutexGuard},
+};
 
 /// The number of kinds that are stored from before the first fault, and again from after it.
 const KINDS_MAX: usize = 32;
+
+/// The number of harmless kinds that are stored.
+const HEALTHY_MAX: usize = 1_024;
+
+/// The [templates](line_template) of the errors that a node of one run has printed and remained healthy.
+/// Clones share them.
+#[derive(Clone, Default)]
+pub struct HealthyLines(Arc<Mutex<BTreeSet<String>>>);
+
+impl HealthyLines {
+    fn lock(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.0.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Adds a template, unless there are too many.
+    pub fn insert(&self, template: String) {
+        let mut all = self.lock();
+        if all.len() < HEALTHY_MAX {
+            all.insert(template);
+        }
+    }
+
+    /// Returns whether `template` was added.
+    pub fn contains(&self, template: &str) -> bool {
+        self.lock().contains(template)
+    }
+}
 
 #[derive(Default)]
 pub(crate) struct ErrorLines {

@@ -6,7 +6,7 @@ use crate::{
     record::{
         admin_outcomes::AdminOutcomes,
         assertions::Assertions,
-        error_lines::ErrorLines,
+        error_lines::{ErrorLines, HealthyLines},
         events::{DerivedEvent, EventDeriver},
         invariants::{CapturedValues, Invariants, Source},
         io_tracker::IoTracker,
@@ -109,6 +109,7 @@ struct RecorderState {
     assertions: Assertions,
     invariants: Invariants,
     error_lines: ErrorLines,
+    node_errors: BTreeMap<NodeId, String>,
     skipped_tests: SkippedTests,
     /// The observations that each node's unfinished lines report, unless they are continued.
     unfinished: BTreeMap<NodeId, Vec<Observation>>,
@@ -157,6 +158,7 @@ pub(crate) struct Recorder {
     /// [`Catalog::tracks_io`](crate::Catalog::tracks_io) is true. The simulated machine then reports its
     /// I/O events to this tracker.
     pub(crate) io: Option<Arc<IoTracker>>,
+    pub(crate) healthy_lines: HealthyLines,
     state: Mutex<RecorderState>,
 }
 
@@ -242,6 +244,7 @@ impl Recorder {
             assertions: Assertions::default(),
             invariants: Invariants::default(),
             error_lines: ErrorLines::default(),
+            node_errors: BTreeMap::new(),
             skipped_tests: SkippedTests::default(),
             unfinished: BTreeMap::new(),
             passed_tests: BTreeMap::new(),
@@ -266,6 +269,7 @@ impl Recorder {
             nodes,
             tap,
             io,
+            healthy_lines: HealthyLines::default(),
             state: Mutex::new(state),
         }
     }
@@ -468,6 +472,11 @@ impl Recorder {
         if !state.damaged.contains(&node) {
             state.error_lines.add(at, node, text, state.has_effect);
         }
+    }
+
+    /// Notes the error that reports quote for a node.
+    pub(crate) fn note_node_error(&self, node: NodeId, error: String) {
+        self.lock().node_errors.insert(node, error);
     }
 
     /// Notes the tests that a passing execution of `command` has skipped.
@@ -707,6 +716,7 @@ impl RecorderState {
             invariants: self.invariants.states(),
             sources: self.invariants.sources(),
             errors: self.error_lines.take(),
+            node_errors: std::mem::take(&mut self.node_errors),
             skipped_tests: self.skipped_tests.take(),
             passed_tests: std::mem::take(&mut self.passed_tests),
         };

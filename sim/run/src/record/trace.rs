@@ -9,11 +9,17 @@ use squall_wire::{
     ConnectionDecoder, ConnectionEnd, Destination, MessageKind, Schema, TraceEvent, Traffic,
     connection_events,
 };
-use std::{collections::BTreeMap, sync::Mutex};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    sync::Mutex,
+};
 
 /// The bytes on all connections above which a limited trace drops them. A connection can be decoded
 /// only from its start, so the trace holds more than its window.
 const LIMITED_BYTES: usize = 256 << 20;
+
+/// The number of the latest log lines that a limited trace holds. A report shows far fewer.
+const LIMITED_LOGS: usize = 1_000;
 
 /// Returns the node or client on `host`, given the number of `nodes` in the machine.
 pub(crate) fn party(host: HostId, nodes: u32) -> Party {
@@ -29,6 +35,7 @@ pub struct Trace {
     /// The number of node hosts. The other hosts are clients.
     nodes: u32,
     bytes_max: usize,
+    logs_max: usize,
     secrets: Secrets,
     state: Mutex<TraceState>,
 }
@@ -40,8 +47,10 @@ struct TraceState {
     dialogues: BTreeMap<u64, ([Party; 2], ConnectionDecoder)>,
     /// The number of bytes that were sent on them.
     bytes: usize,
-    /// The recorded events outside of connections: datagrams, corruption, syncs, timers and log lines.
+    /// The recorded events outside of connections: datagrams, corruption, syncs and timers.
     others: Vec<TraceEvent>,
+    /// The log lines, each with the number of `others` that precede it.
+    logs: VecDeque<(usize, TraceEvent)>,
     /// The index in `others` of each disk sync in flight, keyed by the host and the id of the sync.
     syncs: BTreeMap<(HostId, u64), usize>,
     /// The datagrams in flight, by id.
@@ -66,14 +75,21 @@ impl Trace {
             to,
             nodes,
             bytes_max: usize::MAX,
+            logs_max: usize::MAX,
             secrets,
             state: Mutex::default(),
         }
     }
 
-    /// Makes the trace give up its connections before they endanger the run's limit on memory.
+    /// Makes the trace give up its connections and its earlier log lines before they endanger the run's
+    /// limit on memory.
     pub(crate) fn limited(mut self) -> Trace {
-        self.bytes_max = LIMITED_BYTES;
+        (self.bytes_max, self.logs_max) = (LIMITED_BYTES, LIMITED_LOGS);
+        self
+    }
+
+    pub(crate) fn without_logs(mut self) -> Trace {
+        self.logs_max = 0;
         self
     }
 
@@ -119,7 +135,14 @@ impl Trace {
     /// Removes and returns all events recorded in the trace's time window, in order.
     pub(crate) fn take(&self, schema: Option<&Schema>) -> Traffic {
         let state = std::mem::take(&mut *self.state.lock().expect("this mutex is never poisoned"));
-        let mut all = state.others;
+        let (mut all, mut logs) = (Vec::new(), state.logs);
+        for (index, event) in state.others.into_iter().enumerate() {
+            while let Some((_, line)) = logs.pop_front_if(|(earlier, _)| *earlier <= index) {
+                all.push(line);
+            }
+            all.push(event);
+        }
+        all.extend(logs.into_iter().map(|(_, line)| line));
         all.extend(state.datagrams.into_values());
         all.retain(|event| self.is_within(event.at, event.arrived));
         if state.bytes > self.bytes_max {
@@ -307,17 +330,11 @@ impl Tap for Trace {
 
     fn log(&self, at: SimTime, host: HostId, level: &'static str, text: String) {
         if (self.from..=self.to).contains(&at) {
-            self.state
-                .lock()
-                .expect("this mutex is never poisoned")
-                .others
-                .push(pending_event(
-                    at,
-                    self.party(host),
-                    Destination::Log,
-                    level,
-                    text,
-                ));
+            let line = pending_event(at, self.party(host), Destination::Log, level, text);
+            let state = &mut *self.state.lock().expect("this mutex is never poisoned");
+            state.logs.push_back((state.others.len(), line));
+            let excess = state.logs.len().saturating_sub(self.logs_max);
+            state.logs.drain(..excess);
         }
     }
 }

@@ -6,7 +6,7 @@ use crate::{
     record::divergence::first_difference,
     recovery::{
         timeouts::{settling, thinned},
-        unready::unready_nodes,
+        unready::{record_unready, unready_nodes},
     },
     thresholds::PROCESS_STABLE_AFTER,
 };
@@ -114,7 +114,7 @@ pub(crate) async fn settle(
             if !is_done {
                 context.note_stuck();
             }
-            unready.into_iter().for_each(|event| context.record(event));
+            record_unready(context, membership, unready);
             if membership.has_queries() && finals.iter().all(|(_, saw)| saw.is_none()) {
                 context.record(EntryKind::Event {
                     event: FINAL_STATE_MISSING,

@@ -45,6 +45,23 @@ pub(crate) fn unready_nodes(
         .collect()
 }
 
+/// Records the result of [`unready_nodes`], and the error that each of those nodes has printed.
+pub(crate) fn record_unready(
+    context: &RunContext,
+    membership: &Membership,
+    events: Vec<EntryKind>,
+) {
+    for event in events {
+        if let EntryKind::Event {
+            node: Some(node), ..
+        } = event
+        {
+            membership.note_printed_error(node);
+        }
+        context.record(event);
+    }
+}
+
 /// Infers the readiness of a node that does not report it. The node is *silent* if its process has
 /// no listener and has sent nothing, unlike that of another member. Returns whether an earlier process
 /// sent anything, or `None` if the node is not silent.

@@ -73,6 +73,11 @@ impl Scenario {
     pub fn needs_dry_run(&self) -> bool {
         let has_faults =
             !self.faults.is_empty() || self.swarm.is_some() || self.crash_points.is_some();
-        has_faults || self.cases.as_ref().is_some_and(|cases| cases.total == 0)
+        has_faults || self.has_recorded_nothing()
+    }
+
+    /// Returns whether the recording of the tests has yielded no pair or cut.
+    pub fn has_recorded_nothing(&self) -> bool {
+        self.cases.as_ref().is_some_and(|cases| cases.total == 0)
     }
 }

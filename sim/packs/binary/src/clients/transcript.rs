@@ -5,7 +5,7 @@ use crate::{
     nodes::crash::pattern,
     output::{
         shorten,
-        test_output::summarize,
+        test_output::headline,
         test_results::{Report, Test, TestStatus},
     },
 };
@@ -227,7 +227,7 @@ impl Transcript {
             .tests
             .iter()
             .find(|it| it.status == TestStatus::Failed);
-        let title = summarize(&lines).map(|it| it.to_string());
+        let title = headline(&lines).map(|it| it.to_string());
         let title = title.or_else(|| failed.map(|it| format!("{} failed", shorten(&it.id))));
         failure.reason.extend(title.map(|it| format!(": {it}")));
         if lines.len() > LINES_SHOWN {

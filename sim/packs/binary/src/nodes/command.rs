@@ -7,7 +7,7 @@ use crate::{
         launch::Launch,
         startup::{note_line, notes},
     },
-    output::shorten,
+    output::{log::OutputLog, now},
     template::{Template, Values},
 };
 use squall_env::{Env, timeout_at};
@@ -25,9 +25,9 @@ use std::{
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 
-/// The number of lines that a failure shows from the start of a command's output, and in total.
+/// The number of lines that a failure shows from the start and from the end of a command's output.
 const HEAD_LINES: usize = 5;
-const LINES_MAX: usize = 20;
+const TAIL_LINES: usize = 14;
 
 /// A command whose placeholders have been replaced.
 #[derive(Clone)]
@@ -116,7 +116,7 @@ impl Invocation {
             output.unavailable.clone(),
             move |stream, line| match &transcript {
                 Some(transcript) => transcript.push(stream, &secrets.hide(line)),
-                None => output.push(&secrets.hide(line)),
+                None => output.log().push(now(), &secrets.hide(line)),
             },
         );
         // This task is about to end with the node's program.
@@ -133,8 +133,8 @@ impl Invocation {
         let reason = format!("reached its `timeout` of {}", format_duration(self.timeout));
         self.log(&reason);
         let Some(mut failure) = last else {
-            let mut failure = CommandFailure::new(reason);
-            failure.output = output.lines().clone();
+            let error = output.log().error_so_far();
+            let mut failure = output.quoting(reason, error);
             failure.has_hung = true;
             return failure;
         };
@@ -151,28 +151,24 @@ impl Invocation {
 /// The evidence from one attempt.
 #[derive(Clone, Default)]
 struct Output {
-    /// The first and the last lines that it has printed.
-    lines: Arc<Mutex<Vec<String>>>,
+    log: Arc<Mutex<OutputLog>>,
     unavailable: UnavailableCalls,
 }
 
 impl Output {
-    fn lines(&self) -> std::sync::MutexGuard<'_, Vec<String>> {
-        self.lines.lock().expect("this mutex is never poisoned")
+    fn log(&self) -> std::sync::MutexGuard<'_, OutputLog> {
+        self.log.lock().expect("this mutex is never poisoned")
     }
 
-    fn push(&self, line: &str) {
-        let mut lines = self.lines();
-        lines.extend((!line.trim().is_empty()).then(|| shorten(line)));
-        if lines.len() > LINES_MAX {
-            lines.remove(HEAD_LINES);
-            lines[HEAD_LINES] = "[...]".to_string();
-        }
+    fn quoting(&self, reason: String, error: Option<String>) -> CommandFailure {
+        let mut failure = CommandFailure::new(reason);
+        (failure.output, failure.error) = (self.log().ends(HEAD_LINES, TAIL_LINES), error);
+        failure
     }
 
     fn failure(&self, program: &Program, exit: Exit) -> CommandFailure {
-        let mut failure = CommandFailure::new(exit.to_string());
-        failure.output = self.lines().clone();
+        let error = self.log().last_words(now());
+        let mut failure = self.quoting(exit.to_string(), error);
         let notes = notes(program, &self.unavailable, &failure.output);
         failure.notes.extend(notes.into_iter().map(note_line));
         // With these codes, a shell or the dynamic loader reports that a program cannot start.

@@ -1,11 +1,16 @@
 //! Decides from the exit of one process, and from its runtime's report, whether it crashed. Only the
 //! signal and the type of an error classify a crash. Its message does not.
 
-use crate::output::{ExitReason, OutputSummary, generalize, shorten};
+use crate::output::{
+    generalize, shorten,
+    stored::{FormerLog, FormerReading},
+    summary::{CrashFunctions, Ending, ExitReason, OutputSummary},
+};
 use regex_lite::Regex;
 use squall_history::{Identity, Subject};
-use squall_supervisor::{Exit, ProcessEnd};
-use std::{collections::VecDeque, sync::LazyLock};
+use squall_input::secrets::Secrets;
+use squall_supervisor::{Exit, OutputStream, ProcessEnd};
+use std::{collections::VecDeque, sync::LazyLock, time::Duration};
 
 /// The number of lines of output that a crash is reported with.
 const LINES_MAX: usize = 16;
@@ -120,18 +125,25 @@ impl Crash {
     }
 }
 
-/// The standard error of one process.
+/// The output of one process.
 #[derive(Default)]
 pub(crate) struct ErrorLog {
     summary: OutputSummary,
-    /// The last lines, or those around the first panic.
+    former: FormerLog,
+    /// The last lines of its standard error, or those around the first panic.
     lines: VecDeque<String>,
     lines_since_panic: usize,
 }
 
 impl ErrorLog {
-    pub(crate) fn push(&mut self, line: &str) {
-        self.summary.push_with(&[], line);
+    /// Adds a line of the standard output. It may be quoted, but is no report of the runtime.
+    pub(crate) fn push_output(&mut self, at: Duration, line: &str) {
+        self.summary.log.push(at, line);
+    }
+
+    pub(crate) fn push_error(&mut self, at: Duration, line: &str) {
+        self.summary.push(&[], at, line);
+        self.former.push(OutputStream::Stderr, line);
         self.lines_since_panic += usize::from(self.summary.has_panicked());
         if !line.is_empty() && self.lines_since_panic < LINES_MAX {
             if self.lines.len() == LINES_MAX {
@@ -142,11 +154,16 @@ impl ErrorLog {
     }
 
     /// Returns the crash, unless the process succeeded or another one ended it on purpose.
-    pub(crate) fn crash(&self, end: &ProcessEnd<'_>) -> Option<Crash> {
+    pub(crate) fn crash(&self, end: &ProcessEnd<'_>, at: Duration) -> Option<Crash> {
         if end.exit == Exit::Code(0) || SIGNALS.iter().any(|(signal, _)| end.was_sent(*signal)) {
             return None;
         }
-        let (default, mut message) = self.reason(end.exit, end.has_panicked())?;
+        let ending = Ending {
+            exit: end.exit,
+            at,
+            functions: CrashFunctions::of(end),
+        };
+        let (default, message) = self.reason(end, self.summary.cause(&ending))?;
         let is_trap = end.is_handling_trap() || self.summary.is_trap(end.exit);
         let nature = match default {
             Nature::Unhandled if is_trap => Nature::Bug,
@@ -157,25 +174,28 @@ impl ErrorLog {
         if was_stopped && !matches!(nature, Nature::Assertion | Nature::Bug) {
             return None;
         }
-        // A bare `assert` has no message that would distinguish it from others.
-        if default == Nature::Unhandled
-            && let Some(frame) = self
-                .lines
-                .iter()
-                .rev()
-                .find_map(|it| PYTHON_FRAME.captures(it))
-        {
-            message = format!("{message} in {}", &frame[1]);
-        }
-        let has_cause = nature != Nature::ErrorExit || end.ends_program;
-        let cause = self.summary.root_cause(&message).filter(|_| has_cause);
-        let mut identity =
-            Identity::error(message, cause, self.summary.failing_function(end.function));
-        // Unlike a node's, this message never has unrelated output.
-        identity.first_error = self
+        let trim = |mut identity: Identity| {
+            identity
+                .cause
+                .take_if(|_| nature == Nature::ErrorExit && !end.ends_program);
+            // The message already has a signal, and an error that precedes an exit code.
+            let is_stated = |error: &mut String| SIGNALS.iter().any(|(_, name)| name == error);
+            identity
+                .first_error
+                .take_if(|error| matches!(end.exit, Exit::Code(_)) || is_stated(error));
+            identity
+        };
+        let identity = self
             .summary
-            .first_error(end.exit, false)
-            .filter(|_| matches!(end.exit, Exit::Signal(_)));
+            .identity(self.with_frame(default, message), &ending);
+        let readings = self.former.readings(&Secrets::default());
+        let identity = trim(identity).formerly(readings.iter().filter_map(|lines| {
+            let former = FormerReading::of(lines, &[], &self.summary);
+            let (default, message) = self.reason(end, former.cause(&ending))?;
+            Some(trim(
+                former.identity(self.with_frame(default, message), &ending),
+            ))
+        }));
         let output = self.lines.iter().map(|line| generalize(line)).collect();
         Some(Crash {
             nature,
@@ -186,8 +206,17 @@ impl ErrorLog {
         })
     }
 
-    fn reason(&self, exit: Exit, has_panicked: bool) -> Option<(Nature, String)> {
-        Some(match (exit, self.summary.cause(exit)) {
+    /// Adds the function of a Python exception. A bare `assert` has no message that would distinguish it.
+    fn with_frame(&self, nature: Nature, message: String) -> String {
+        let mut lines = self.lines.iter().rev();
+        match lines.find_map(|line| PYTHON_FRAME.captures(line)) {
+            Some(frame) if nature == Nature::Unhandled => format!("{message} in {}", &frame[1]),
+            _ => message,
+        }
+    }
+
+    fn reason(&self, end: &ProcessEnd<'_>, cause: ExitReason) -> Option<(Nature, String)> {
+        Some(match (end.exit, cause) {
             (Exit::Signal(signal), cause) => {
                 let (_, name) = SIGNALS.iter().find(|(known, _)| *known == signal)?;
                 let printed = self.lines.back().and_then(|line| ABORT_REASON.find(line));
@@ -202,7 +231,7 @@ impl ErrorLog {
             (Exit::Code(code), ExitReason::Panic(message)) if PANIC_CODES.contains(&code) => {
                 (Nature::Unhandled, message)
             }
-            (_, ExitReason::Error(message)) if has_panicked => (Nature::Unhandled, message),
+            (_, ExitReason::Error(message)) if end.has_panicked() => (Nature::Unhandled, message),
             (_, ExitReason::Exception(message)) => (Nature::Unhandled, message),
             (_, ExitReason::Panic(message) | ExitReason::Error(message)) => {
                 (Nature::ErrorExit, message)

@@ -1,6 +1,6 @@
 //! Decides what a program's exit means for the run.
 
-use crate::{file::Restart, nodes::crash::is_bug, output::ExitReason};
+use crate::{file::Restart, nodes::crash::is_bug, output::summary::ExitReason};
 
 /// The state of a node at the time when its program exited.
 #[derive(Clone, Copy, Default)]

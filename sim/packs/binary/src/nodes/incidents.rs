@@ -13,7 +13,10 @@ use crate::{
     output::{
         caught_panic::{CaughtPanics, is_go_trap},
         dead_thread::DeadThread,
+        now,
         sanitizer::{Reports, is_signal, is_trap},
+        stored::FormerLog,
+        summary::CrashFunctions,
     },
 };
 use squall_env::{Env, LocalInstant};
@@ -92,10 +95,7 @@ pub(crate) struct Monitor {
     has_ended: Mutex<BTreeMap<u32, bool>>,
     /// The latest report of each dead main thread that is not recorded yet, by process.
     main_deaths: Mutex<BTreeMap<u32, Incident>>,
-    /// The process that has printed last.
-    writer: AtomicU32,
-    /// The reader of the standard output, to which a structured log may send a panic.
-    logged_panics: Mutex<CaughtPanics>,
+    former_log: Mutex<FormerLog>,
     /// True if the program is a test, which has its own rules for dead threads.
     is_test: bool,
     /// True if the system file guarantees no recovery from a disk error without a restart.
@@ -111,14 +111,14 @@ struct Recent {
     listed: Option<LocalInstant>,
 }
 
-/// The function in which a process crashed.
+/// The place at which a process crashed.
 struct CrashSite {
-    function: String,
+    functions: CrashFunctions,
     at: LocalInstant,
     ends_program: bool,
 }
 
-/// The readers of one process's standard error.
+/// The readers of one process's errors.
 #[derive(Default)]
 struct ErrorReaders {
     log: ErrorLog,
@@ -170,8 +170,7 @@ impl Monitor {
             volume_homes: Vec::new(),
             has_ended: Mutex::default(),
             main_deaths: Mutex::default(),
-            writer: AtomicU32::new(0),
-            logged_panics: Mutex::default(),
+            former_log: Mutex::default(),
             is_test: false,
             needs_restart_after_disk_error: false,
         }
@@ -217,6 +216,12 @@ impl Monitor {
         self.traps.lock().expect("this mutex is never poisoned")
     }
 
+    pub(crate) fn former_log(&self) -> MutexGuard<'_, FormerLog> {
+        self.former_log
+            .lock()
+            .expect("this mutex is never poisoned")
+    }
+
     fn recent(&self) -> MutexGuard<'_, Recent> {
         self.recent.lock().expect("this mutex is never poisoned")
     }
@@ -242,12 +247,14 @@ impl Monitor {
         homes.any(|it| it.is_disk_damaged() || (is_error && it.has_disk_failed()))
     }
 
-    /// Takes the function whose crash has just ended the program. If the exit itself `is_crash`, a
+    /// Takes the functions whose crash has just ended the program. If the exit itself `is_crash`, a
     /// wrapper script may have passed on the crash of its child.
-    pub(crate) fn take_failing_function(&self, is_crash: bool) -> Option<String> {
-        let site = self.last_crash().take()?;
-        let is_recent = SimEnv::now().since(site.at) <= Incident::EXIT_WINDOW;
-        (site.ends_program || (is_crash && is_recent)).then_some(site.function)
+    pub(crate) fn take_failing_functions(&self, is_crash: bool) -> CrashFunctions {
+        let has_ended_program = |site: &CrashSite| {
+            site.ends_program || (is_crash && SimEnv::now().since(site.at) <= Incident::EXIT_WINDOW)
+        };
+        let site = self.last_crash().take().filter(has_ended_program);
+        site.map(|site| site.functions).unwrap_or_default()
     }
 
     /// Notes that a client has received an operation with this `timeout`.
@@ -299,6 +306,8 @@ impl Monitor {
         let mut processes: BTreeMap<u32, ErrorReaders> = BTreeMap::new();
         let (mut sender, mut command) = (String::new(), None);
         let mut stopping = BTreeSet::new();
+        // A structured log may send a panic to the standard output.
+        let mut logged_panics = CaughtPanics::default();
         Box::new(move |pid, event| match event {
             ProcessEvent::SdkSender {
                 executable,
@@ -313,13 +322,28 @@ impl Monitor {
             ProcessEvent::SdkMessageTooLong => monitor.sender(&sender).on_oversized_message(),
             ProcessEvent::ErrorLine(line) => {
                 let readers = processes.entry(pid).or_default();
-                readers.log.push(line);
+                readers.log.push_error(now(), line);
                 monitor.on_report(readers.reports.push(line));
                 if let Some(panic) = readers.panics.push(line) {
                     monitor.on_caught_panic(pid, panic);
                 }
             }
-            ProcessEvent::Prints { .. } => monitor.writer.store(pid, Ordering::Relaxed),
+            // The standard output of a client has its outcomes.
+            ProcessEvent::OutputLine(line) if matches!(monitor.host, Host::Node(..)) => {
+                processes
+                    .entry(pid)
+                    .or_default()
+                    .log
+                    .push_output(now(), line);
+                if let Some(panic) = logged_panics.push_logged(line) {
+                    monitor.on_caught_panic(pid, panic);
+                }
+            }
+            ProcessEvent::Printed(..) | ProcessEvent::WritesByLine
+                if matches!(monitor.host, Host::Node(..)) =>
+            {
+                monitor.former_log().observe(event)
+            }
             ProcessEvent::Signalled(signal) => {
                 stopping.extend(STOP_SIGNALS.contains(&signal).then_some(pid));
                 monitor.disruption().observe(pid, event)
@@ -356,10 +380,10 @@ impl Monitor {
                 {
                     monitor.abrupt_ends.fetch_add(1, Ordering::Relaxed);
                 }
-                if let Some(function) = end.function.map(str::to_string) {
+                if end.function.is_some() {
                     let (at, ends_program) = (SimEnv::now(), end.ends_program);
                     *monitor.last_crash() = Some(CrashSite {
-                        function,
+                        functions: CrashFunctions::of(&end),
                         at,
                         ends_program,
                     });
@@ -369,7 +393,7 @@ impl Monitor {
                 }
                 let mut readers = processes.remove(&pid).unwrap_or_default();
                 monitor.on_report(readers.reports.finish());
-                if let Some(crash) = readers.log.crash(&end) {
+                if let Some(crash) = readers.log.crash(&end, now()) {
                     monitor.on_crash(crash, &end);
                 }
             }
@@ -502,17 +526,6 @@ impl Monitor {
         self.record_if_alive(pid, incident, is_main, Incident::THREAD_WINDOW);
     }
 
-    /// Reads a line of the standard output, which has no secrets.
-    pub(crate) fn on_output_line(self: &Arc<Self>, line: &str) {
-        let reader = self.logged_panics.lock();
-        let panic = reader
-            .expect("this mutex is never poisoned")
-            .push_logged(line);
-        if let Some(panic) = panic {
-            self.on_caught_panic(self.writer.load(Ordering::Relaxed), panic);
-        }
-    }
-
     /// Records a bug that a node has reported and survives. The tests of a client may provoke one.
     fn on_caught_panic(self: &Arc<Self>, pid: u32, panic: DeadThread) {
         if self.is_test || matches!(self.host, Host::Client) {
@@ -576,12 +589,12 @@ impl Monitor {
             || self.has_failed_volume(crash.nature)
             || self.may_follow_outage(self.nature(&crash), end.outage());
         let mut identity = crash.identity;
-        if let (Subject::Error(message), Some(name), false) = (
-            &mut identity.subject,
-            end.executable.rsplit('/').next(),
-            end.ends_program,
-        ) {
-            *message = format!("{name}: {message}");
+        let name = end.executable.rsplit('/').next().unwrap_or_default();
+        let former = identity.former.iter_mut().map(|former| &mut former.subject);
+        for subject in former.chain([&mut identity.subject]) {
+            if let (Subject::Error(message), false) = (subject, end.ends_program) {
+                *message = format!("{name}: {message}");
+            }
         }
         let mut incident = error_incident(kind, identity, crash.output);
         incident.is_expected = is_expected;

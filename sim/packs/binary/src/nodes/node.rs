@@ -17,7 +17,12 @@ use crate::{
         start_order::{await_dependencies, dependent_role},
         startup, status,
     },
-    output::{ExitReason, generalize},
+    output::{
+        generalize,
+        log::OutputLog,
+        now,
+        summary::{Ending, ExitReason, OutputSummary},
+    },
     suite::{
         test_program::{TestRun, with_output_variable},
         test_selection::{select, with_selection},
@@ -36,7 +41,7 @@ use squall_supervisor::{CommandRunner, Exit, Program, RunOptions, UnavailableCal
 use std::{
     io,
     net::SocketAddr,
-    sync::{Arc, atomic::Ordering::Relaxed},
+    sync::{Arc, Mutex, atomic::Ordering::Relaxed},
     time::Duration,
 };
 use tokio::sync::mpsc::unbounded_channel;
@@ -115,6 +120,7 @@ impl Launcher {
             lifecycle.note_volume_without_faults();
         }
         let monitor = Monitor::of_node(host, &self.document, homes.clone());
+        let log = OutputLog::sharing(node.reporter.healthy_lines());
         let progress = Progress {
             secrets: Arc::new(secrets_of(&launch.program)),
             lifecycle: lifecycle.clone(),
@@ -123,10 +129,11 @@ impl Launcher {
             ready: monitor.ready.clone(),
             has_matched: version.health.as_ref().map(|_| Readiness::default()),
             monitor,
-            output: Arc::default(),
+            output: Arc::new(Mutex::new(OutputSummary::with_log(log))),
             unavailable: UnavailableCalls::default(),
         };
         progress.set_starting(kind);
+        progress.share_errors();
         match self.protocol.filter(|_| !kind.is_job) {
             Some(protocol) => protocol.attach(&node, ports, progress.ready.clone()),
             // There is no state to compare, so the run need not wait for the nodes to converge.
@@ -291,9 +298,9 @@ impl Launcher {
         let (launcher, follower, index) = (self.clone(), progress.clone(), own.kind);
         let invariants = InvariantReader::new(invariants_of(&self.document, kind), &progress);
         status::start_polling(&invariants, &node, &progress.ready);
-        let on_output = move |stream, line: &str| {
+        let on_output = move |_, line: &str| {
             invariants.on_line(line);
-            follower.on_line(&launcher.kinds[index], stream, line);
+            follower.on_line(&launcher.kinds[index], line);
         };
         let started = SimEnv::now();
         // Contacts are recorded from the first request for them on.
@@ -330,9 +337,7 @@ impl Launcher {
             }
             // Like a setup step, a job is repeated if a fault may explain its failure.
             if rejects_data
-                || (kind.is_job
-                    && !self.is_calm(lifecycle)
-                    && !matches!(progress.output().cause(exit), ExitReason::Panic(_)))
+                || (kind.is_job && !self.is_calm(lifecycle) && !progress.output().is_crash(exit))
             {
                 lifecycle.restart_soon();
                 return Ok(());
@@ -529,12 +534,17 @@ async fn finish(
     hint: impl FnOnce() -> Option<String>,
 ) -> Result<(), String> {
     let lifecycle = &progress.lifecycle;
-    let cause = progress.output().cause(exit);
+    let is_crash = progress.output().is_crash(exit);
+    let end = Ending {
+        exit,
+        at: now(),
+        functions: progress.monitor.take_failing_functions(is_crash),
+    };
+    let cause = progress.output().cause(&end);
     let never_started = !joins && !lifecycle.has_joined();
     let has_timed_out = never_started
         && kind.restart != Restart::Never
         && lifecycle.time_without_faults() >= START_TIMEOUT;
-    let is_crash = matches!(cause, ExitReason::Panic(_));
     let is_trap = progress.monitor.traps().have_caused_exit(is_crash);
     let nature = match &cause {
         _ if is_trap => Nature::Bug,
@@ -545,20 +555,11 @@ async fn finish(
         }
         ExitReason::Panic(_) | ExitReason::Exception(_) => Nature::Unhandled,
     };
-    let function = progress.monitor.take_failing_function(is_crash);
-    let (ExitReason::Panic(message) | ExitReason::Exception(message) | ExitReason::Error(message)) =
-        &cause;
-    let last_words = message.clone();
-    let message = match progress.monitor.bind_failure() {
-        Some(reason) => format!("{message} ({reason})"),
-        None => message.clone(),
-    };
-    let root_cause = progress.output().root_cause(&message);
-    let function = progress.output().failing_function(function.as_deref());
-    let mut identity = Identity::error(message, root_cause, function);
-    identity.first_error = (progress.output()).first_error(exit, identity.function.is_some());
+    let last_words = cause.message();
+    let identity = progress.identify(kind, &cause, &end);
+    let excerpt = progress.output().excerpt(end.at);
     let incident = |kind| {
-        let output = vec![generalize(&progress.output().excerpt())];
+        let output = vec![generalize(&excerpt)];
         error_incident(kind, identity.clone(), output)
     };
     // A program may give up on purpose during any fault. The rule for restart loops covers early exits.
@@ -584,7 +585,7 @@ async fn finish(
         restart: (!has_timed_out).then_some(kind.restart),
     };
     let conclusion = conclude(&cause, circumstances);
-    let missing_call = startup::fatal_call(progress.unavailable.names(), &last_words);
+    let missing_call = startup::fatal_call(progress.unavailable.names(), last_words);
     let is_violation = matches!(conclusion, Conclusion::Fatal | Conclusion::Panic);
     if let Some(call) = missing_call.filter(|_| is_violation && nature != Nature::Bug) {
         let program = describe(kind);
@@ -605,12 +606,13 @@ async fn finish(
     {
         lifecycle.restart_soon();
     }
-    let printed = [progress.output().excerpt()];
+    let printed = [excerpt.clone()];
     let notes = || startup::notes(program, &progress.unavailable, &printed);
     // Records the parts of the exit, if it has any besides the message that this returns.
     let announce = |notes: Vec<String>| {
         let parts = [&identity.cause, &identity.function, &identity.first_error];
-        if parts.iter().any(|it| it.is_some()) || !notes.is_empty() {
+        let has_parts = parts.iter().any(|it| it.is_some()) || !identity.former.is_empty();
+        if has_parts || !notes.is_empty() {
             let details = ExitDetails::new(identity.clone(), notes);
             progress.reporter.report_exit(details);
         }

@@ -3,15 +3,19 @@
 use crate::{
     events::{self, NODE_READY, NODE_UPGRADED},
     file::{NodeKind, Pattern},
-    nodes::{command::Invocation, health::HealthCheck, incidents::Monitor},
-    output::{OutputSummary, error_words::reads_like_error, generalize, observations, shorten},
+    nodes::{command::Invocation, crash::is_bug, health::HealthCheck, incidents::Monitor},
+    output::{
+        generalize, now, observations, shorten,
+        stored::FormerReading,
+        summary::{Ending, ExitReason, OutputSummary},
+    },
 };
 use squall_env::Env;
-use squall_history::{Observation, Role};
+use squall_history::{Identity, Observation, Role, is_lead};
 use squall_input::secrets::Secrets;
 use squall_machine::{AbortKind, Process};
 use squall_run::{Lifecycle, Reporter, SimEnv, protocol::Readiness};
-use squall_supervisor::{CommandRunner, OutputStream, ProcessEvent, RunOptions, UnavailableCalls};
+use squall_supervisor::{CommandRunner, ProcessEvent, RunOptions, UnavailableCalls, as_shown};
 use std::{
     sync::{Arc, Mutex, MutexGuard, atomic::Ordering::Relaxed},
     time::Duration,
@@ -65,9 +69,9 @@ impl Progress {
             let mut found = Vec::new();
             for line in lines.iter().filter(|line| !line.is_empty()) {
                 let line = String::from_utf8_lossy(line);
-                let matching = forbidden
-                    .iter()
-                    .filter(|(_, pattern)| pattern.0.is_match(&line));
+                let shown = as_shown(&line);
+                let is_shown = |pattern: &Pattern| shown.lines().any(|it| pattern.0.is_match(it));
+                let matching = forbidden.iter().filter(|(_, pattern)| is_shown(pattern));
                 found.extend(matching.map(|(name, _)| events::observation(name)));
             }
             reporter.report_unfinished(found);
@@ -81,6 +85,7 @@ impl Progress {
 
     pub(crate) fn set_ready(&self) {
         self.ready.set();
+        self.output().log.set_ready();
         self.lifecycle.set_ready();
         self.reporter.report(events::observation(NODE_READY.name()));
         if self.is_upgraded {
@@ -89,13 +94,19 @@ impl Progress {
         }
     }
 
-    pub(crate) fn on_line(&self, kind: &NodeKind, stream: OutputStream, line: &str) {
+    /// Lets the run quote the program's first relevant error.
+    pub(crate) fn share_errors(&self) {
+        let output = self.output.clone();
+        self.lifecycle.set_error_source(move || {
+            let output = output.lock().expect("this mutex is never poisoned");
+            output.log.error_so_far().map(|error| generalize(&error))
+        });
+    }
+
+    pub(crate) fn on_line(&self, kind: &NodeKind, line: &str) {
         let shown = self.secrets.hide(line);
-        if stream == OutputStream::Stdout {
-            self.monitor.on_output_line(&shown);
-        }
-        self.output().push(kind, &shown);
-        if reads_like_error(&shown) {
+        self.output().push(&kind.fatal, now(), &shown);
+        if is_lead(&shown) {
             self.reporter
                 .report_error_line(generalize(&shorten(&shown)));
         }
@@ -121,6 +132,25 @@ impl Progress {
                 None => self.set_ready(),
             }
         }
+    }
+
+    /// Returns the identity of the program's end.
+    pub(crate) fn identify(&self, kind: &NodeKind, cause: &ExitReason, end: &Ending) -> Identity {
+        let describe = |cause: &ExitReason| match self.monitor.bind_failure() {
+            Some(reason) => format!("{} ({reason})", cause.message()),
+            None => cause.message().to_string(),
+        };
+        let output = self.output();
+        let mut identity = output.identity(describe(cause), end);
+        // An error of the language has the same message in many places.
+        if matches!(cause, ExitReason::Exception(message) if is_bug(message)) {
+            identity.function = output.raising_function();
+        }
+        let readings = self.monitor.former_log().readings(&self.secrets);
+        identity.formerly(readings.iter().map(|lines| {
+            let former = FormerReading::of(lines, &kind.fatal, &output);
+            former.identity(describe(&former.cause(end)), end)
+        }))
     }
 
     /// Declares that the node is starting, with the message for a node that never gets further.
@@ -162,7 +192,7 @@ impl Progress {
                 && failures >= check.retries
                 && !self.lifecycle.has_had_faults()
             {
-                let (program, excerpt) = (describe(&kind), self.output().excerpt());
+                let (program, excerpt) = (describe(&kind), self.output().log.excerpt_so_far());
                 let reason = format!(
                     "`{role}` cannot start, because {program} is unhealthy (`retries` is \
                      {failures}): {symptom}. {excerpt}"
@@ -202,7 +232,7 @@ impl Progress {
                 .upgrade()
                 .and_then(|it| it.local_ports().missing_service(port));
             let advice = advice.as_deref().unwrap_or("Check the system file.");
-            let excerpt = output.excerpt() + &describe_unavailable(&unavailable);
+            let excerpt = output.log.excerpt_so_far() + &describe_unavailable(&unavailable);
             format!("{program} never became ready: {symptom}. {advice} {excerpt}")
         });
     }

@@ -22,7 +22,7 @@ static GO_HEADING: LazyLock<Regex> =
 /// The errors with which Go's runtime panics.
 static GO_ERROR: LazyLock<Regex> = LazyLock::new(|| {
     pattern(concat!(
-        r#"(runtime error: |interface conversion: )[^"\x1b]*|assignment to entry in nil map|"#,
+        r#"(runtime error: |interface conversion: )[^"]*|assignment to entry in nil map|"#,
         r"(send on|close of) (closed|nil) channel",
     ))
 });

@@ -1,29 +1,16 @@
-//! Finds the error behind an exit in a program's last lines, which often only announce the shutdown.
-//!
-//! The search prefers the first fatal entry, such as PostgreSQL's `PANIC` or a JSON line with that
-//! level. Otherwise it takes the last error of a runtime, or PostgreSQL's `FATAL`, within 25
-//! unindented lines of the end, or else the last error in JSON within 60 lines. Warnings do not
-//! count.
+//! Parses the errors that runtimes and structured logs print: exceptions with their causes, crash reports
+//! and entries in JSON.
 
 use regex_lite::Regex;
 use serde_json::Value as Json;
-use std::{collections::VecDeque, sync::LazyLock};
-
-/// The number of lines that are searched.
-const LINES_MAX: usize = 300;
-
-/// The number of bytes that are searched in each line.
-const LINE_MAX: usize = 4_096;
-
-/// The number of frames that are stored of each stack trace.
-const FRAMES_MAX: usize = 8;
+use std::sync::LazyLock;
 
 /// The number of words that are reported of an Erlang term.
 const TERM_WORDS_MAX: usize = 16;
 
 /// The strength of the evidence that an error ended the program.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Severity {
+pub(super) enum Severity {
     /// A structured log entry with the level of an error.
     Error,
     /// An exception or a crash report, which ends at least a thread or a process.
@@ -34,11 +21,11 @@ enum Severity {
 
 impl Severity {
     /// Returns the number of unindented lines after which the program has evidently continued.
-    fn reach(self) -> usize {
+    pub(super) fn reach(self) -> usize {
         match self {
             Severity::Exception => 25,
             Severity::Error => 60,
-            Severity::Abort => LINES_MAX,
+            Severity::Abort => usize::MAX,
         }
     }
 }
@@ -79,72 +66,84 @@ static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
     }
 });
 
-/// The end of a program's output.
-#[derive(Default)]
-pub(crate) struct Tail {
-    lines: VecDeque<String>,
-    /// The number of stack frames that the output ends with.
-    frames: usize,
+/// Returns the first reason for an abort in `lines`, or else the latest of the most severe errors.
+pub(super) fn root_cause(lines: &[&str]) -> Option<String> {
+    let (mut best, mut distance) = (None::<(Severity, String)>, 0);
+    for index in (0..lines.len()).rev() {
+        let (before, rest) = lines.split_at(index);
+        if let Some((severity, text)) = error_at(before, rest)
+            && distance <= severity.reach()
+            && (severity == Severity::Abort || best.as_ref().is_none_or(|it| it.0 < severity))
+        {
+            best = Some((severity, text));
+        }
+        distance += usize::from(!is_indented(rest[0]));
+    }
+    best.map(|(_, text)| text)
 }
 
-impl Tail {
-    pub(crate) fn push(&mut self, line: &str) {
-        self.frames = frame(line).map_or(0, |_| self.frames + 1);
-        if self.frames > FRAMES_MAX {
-            return;
-        }
-        if self.lines.len() == LINES_MAX {
-            self.lines.pop_front();
-        }
-        let start = &line[..line.floor_char_boundary(LINE_MAX)];
-        self.lines.push_back(start.trim_end().to_string());
-    }
-
-    /// Returns the first reason for an abort, or else the latest of the most severe errors.
-    pub(crate) fn root_cause(&self) -> Option<String> {
-        let lines = Vec::from_iter(self.lines.iter().map(String::as_str));
-        let (mut best, mut distance) = (None::<(Severity, String)>, 0);
-        for index in (0..lines.len()).rev() {
-            let (before, rest) = lines.split_at(index);
-            if let Some((severity, text)) = error_at(before, rest)
-                && distance <= severity.reach()
-                && (severity == Severity::Abort || best.as_ref().is_none_or(|it| it.0 < severity))
-            {
-                best = Some((severity, text));
-            }
-            distance += usize::from(!is_indented(rest[0]));
-        }
-        best.map(|(_, text)| text)
-    }
+/// Returns the innermost function of the program itself in the trace of the last exception with `message`.
+pub(super) fn raising_function(lines: &[&str], message: &str) -> Option<String> {
+    let at = lines.iter().rposition(|line| line.ends_with(message))?;
+    let is_in_trace = |line: &&&str| is_indented(line);
+    let mut python = lines[..at].iter().rev().take_while(is_in_trace);
+    let in_python = python.find_map(|line| {
+        let (place, function) = line.trim().strip_prefix("File ")?.rsplit_once(", in ")?;
+        let is_standard = place.contains("/lib/python3") && !place.contains("-packages/");
+        (!is_standard).then_some(function)
+    });
+    let later = lines[at + 1..].iter().take_while(is_in_trace);
+    let mut functions = later.filter_map(|line| frame(line));
+    // JavaScript shows only the place of a function without a name.
+    let own = || functions.find(|name| !is_runtime(name) && !name.contains(':'));
+    in_python.or_else(own).map(str::to_string)
 }
 
-fn is_indented(line: &str) -> bool {
+/// Returns whether the first of `lines` has the form of an error, but the program has handled it.
+pub(super) fn is_handled(before: &[&str], lines: &[&str]) -> bool {
+    let ends_session = |found: regex_lite::Captures<'_>| PATTERNS.session_end.is_match(&found[2]);
+    PATTERNS
+        .postgres
+        .captures(lines[0])
+        .is_some_and(ends_session)
+        || (PATTERNS.exception.is_match(lines[0]) && is_logged_as_harmless(before, lines))
+}
+
+/// A handled exception is logged with a low level, and further entries follow it.
+fn is_logged_as_harmless(before: &[&str], lines: &[&str]) -> bool {
+    before
+        .last()
+        .is_some_and(|it| PATTERNS.harmless.is_match(it))
+        && lines.iter().skip(1).any(|it| PATTERNS.entry.is_match(it))
+        && !lines[0].starts_with("Exception in thread")
+        && !lines[0].starts_with("Unhandled")
+}
+
+fn is_runtime(function: &str) -> bool {
+    let packages = ["java.", "jdk.", "sun.", "System."];
+    packages.iter().any(|it| function.starts_with(it))
+}
+
+pub(super) fn is_indented(line: &str) -> bool {
     line.starts_with([' ', '\t'])
 }
 
 /// Returns the function, if `line` is a frame of a stack trace.
-fn frame(line: &str) -> Option<&str> {
+pub(super) fn frame(line: &str) -> Option<&str> {
     let call = line.trim_start().strip_prefix("at ")?;
     call.split(['(', ' ']).next().filter(|_| is_indented(line))
 }
 
 /// Returns the error that starts with the first of `lines`.
-fn error_at(before: &[&str], lines: &[&str]) -> Option<(Severity, String)> {
+pub(super) fn error_at(before: &[&str], lines: &[&str]) -> Option<(Severity, String)> {
     json(lines[0])
         .or_else(|| postgres(lines[0]))
         .or_else(|| cpp(lines))
         .or_else(|| {
             let trace = python(lines).or_else(|| stack_trace(lines));
-            // A handled exception is logged with a low level, and further entries follow it.
-            let is_handled = || {
-                lines.iter().skip(1).any(|it| PATTERNS.entry.is_match(it))
-                    && !lines[0].starts_with("Exception in thread")
-                    && !lines[0].starts_with("Unhandled")
-                    && before
-                        .last()
-                        .is_some_and(|it| PATTERNS.harmless.is_match(it))
-            };
-            let text = trace.filter(|_| !is_handled()).or_else(|| erlang(lines))?;
+            let text = trace
+                .filter(|_| !is_logged_as_harmless(before, lines))
+                .or_else(|| erlang(lines))?;
             Some((Severity::Exception, text))
         })
 }
@@ -177,11 +176,6 @@ fn stack_trace(lines: &[&str]) -> Option<String> {
     let mut inner = (1..trace.len()).rev();
     let cause = inner.find_map(|index| Some((index, pattern.captures(trace[index])?)));
     let (index, found) = cause.unwrap_or((0, outer));
-    let is_runtime = |name: &str| {
-        ["java.", "jdk.", "sun.", "System."]
-            .iter()
-            .any(|it| name.starts_with(it))
-    };
     let mut functions = trace[index..].iter().filter_map(|line| frame(line));
     let text = &found["text"];
     Some(match functions.find(|name| !is_runtime(name)) {
@@ -246,24 +240,26 @@ fn json(line: &str) -> Option<(Severity, String)> {
 
 #[cfg(test)]
 mod tests {
-    use super::Tail;
+    use crate::output::log::OutputLog;
+    use std::time::Duration;
 
     /// Each case is some output, and its cause after `=>`.
     const CASES: &str = include_str!("root_cause_cases.txt");
 
-    fn cause(output: &str, later_lines: usize) -> String {
-        let mut tail = Tail::default();
-        output.lines().for_each(|line| tail.push(line));
-        (0..later_lines).for_each(|_| tail.push("closing"));
-        tail.root_cause().unwrap_or_default()
+    fn log(output: &str, later_lines: usize) -> OutputLog {
+        let later = std::iter::repeat_n("closing", later_lines);
+        OutputLog::of(output.lines().chain(later))
     }
 
     #[test]
     fn finds_a_recent_error_in_each_format() {
         for case in CASES.split("\n\n") {
             let (output, expected) = case.split_once("\n=>").unwrap();
-            assert_eq!(cause(output, 5), expected.trim(), "{output}");
-            assert_eq!(cause(output, 300), "", "{output}");
+            let cause = |later| super::root_cause(&log(output, later).last_lines());
+            assert_eq!(cause(5).unwrap_or_default(), expected.trim(), "{output}");
+            assert_eq!(cause(300), None, "{output}");
+            let quote = log(output, 5).error_before(Duration::ZERO).unwrap();
+            assert!(quote.text.ends_with(expected.trim()), "{}", quote.text);
         }
     }
 }

@@ -2,9 +2,12 @@
 
 mod go;
 
-use crate::{nodes::crash::pattern, output::shorten};
+use crate::{
+    nodes::crash::pattern,
+    output::{log::OutputLog, shorten},
+};
 use regex_lite::Regex;
-use std::{fmt, sync::LazyLock};
+use std::{fmt, sync::LazyLock, time::Duration};
 
 /// The line of a Python, Java or Node exception that has its type and its message.
 static EXCEPTION: LazyLock<Regex> = LazyLock::new(|| {
@@ -71,10 +74,20 @@ pub(crate) fn summarize(lines: &[String]) -> Option<Failure> {
         .or_else(|| Some(Failure::guess(None, lines.last()?)))
 }
 
-/// Returns the title of a run whose runner has reported the tests `failed`. It has a message only if
-/// that is known to be the failure of one of them. Without such tests, this is like [`summarize`].
-pub(crate) fn title(failed: &[&str], lines: &[String]) -> Option<Failure> {
+/// Like [`summarize`], but prefers the first relevant error to the last line.
+pub(crate) fn headline(lines: &[String]) -> Option<Failure> {
     let found = summarize(lines)?;
+    if !found.is_guess || found.test.is_some() {
+        return Some(found);
+    }
+    let log = OutputLog::of(lines.iter().map(String::as_str));
+    Some(Failure::guess(None, &log.last_words(Duration::ZERO)?))
+}
+
+/// Returns the title of a run whose runner has reported the tests `failed`. It has a message only if
+/// that is known to be the failure of one of them. Without such tests, this is like [`headline`].
+pub(crate) fn title(failed: &[&str], lines: &[String]) -> Option<Failure> {
+    let found = headline(lines)?;
     let test = match (found.test.as_deref(), failed) {
         (None, []) => return Some(found),
         (Some(test), []) => test,

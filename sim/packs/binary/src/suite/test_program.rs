@@ -10,7 +10,9 @@ use crate::{
         startup::{cpu_note, note_line, unavailable_note},
     },
     output::{
+        assertion::failed_condition,
         generalize, observations,
+        summary::CrashFunctions,
         test_output::{summarize, title},
         test_results::{Report, TestStatus},
     },
@@ -89,8 +91,7 @@ impl Transcript {
         let line = self.secrets.hide(line);
         self.threads.push(&line);
         if !line.trim().is_empty() {
-            self.lines
-                .push_back(line.replace('\t', "    ").chars().take(LINE_MAX).collect());
+            self.lines.push_back(clip(&line));
         }
         if self.lines.len() > LINES_KEPT {
             self.lines.pop_front();
@@ -172,6 +173,10 @@ impl Transcript {
     }
 }
 
+fn clip(line: &str) -> String {
+    line.replace('\t', "    ").chars().take(LINE_MAX).collect()
+}
+
 fn lock(transcript: &Mutex<Transcript>) -> MutexGuard<'_, Transcript> {
     transcript.lock().expect("this mutex is never poisoned")
 }
@@ -243,18 +248,12 @@ impl TestRun<'_> {
         &self,
         transcript: Arc<Mutex<Transcript>>,
     ) -> impl FnMut(OutputStream, &str) + use<> {
-        let (lifecycle, reporter) = (self.node.lifecycle.clone(), self.node.reporter.clone());
-        let (kind, has_checks) = (self.kind.clone(), self.has_checks);
-        move |stream, line| {
+        let (reporter, kind) = (self.node.reporter.clone(), self.kind.clone());
+        move |_, line| {
             lock(&transcript).push(line);
             observations(&kind, line)
                 .into_iter()
                 .for_each(|it| reporter.report(it));
-            lifecycle.with_test_output(|output| {
-                if has_checks && stream == OutputStream::Stdout && output.len() <= OUTPUT_MAX {
-                    output.extend([line, "\n"]);
-                }
-            });
         }
     }
 
@@ -274,7 +273,16 @@ impl TestRun<'_> {
             options.unavailable.clone(),
         );
         let (shared, mut observer) = (transcript.clone(), options.observer.take());
+        let (lifecycle, has_checks) = (self.node.lifecycle.clone(), self.has_checks);
         options.observer = Some(Box::new(move |pid, event| {
+            // The checks get the output as data, with any control characters.
+            if let (ProcessEvent::Printed(OutputStream::Stdout, line), true) = (event, has_checks) {
+                lifecycle.with_test_output(|output| {
+                    if output.len() <= OUTPUT_MAX {
+                        output.extend([line, "\n"]);
+                    }
+                });
+            }
             if lock(&shared).observe(pid, event) {
                 observer.iter_mut().for_each(|it| it(pid, event));
             }
@@ -386,8 +394,10 @@ impl TestRun<'_> {
             }
             (None, _) => format!("it {exit}"),
         };
-        let function = self.monitor.take_failing_function(true);
-        let function = function.filter(|_| matches!(exit, Exit::Signal(_)));
+        let functions = match (self.monitor.take_failing_functions(true), exit) {
+            (functions, Exit::Signal(_)) => functions,
+            (_, Exit::Code(_)) => CrashFunctions::default(),
+        };
         let mut output = transcript.excerpt();
         output.push(match exit {
             Exit::Code(0) => format!("[{exit}, but {}]", transcript.report.describe_failure()),
@@ -395,10 +405,15 @@ impl TestRun<'_> {
         });
         // Stored fingerprints have the summary, even where the runner's result gives a better title.
         let summary = summarize(transcript.lines.make_contiguous()).map(|it| it.to_string());
-        let [mut identity, title] = [summary, transcript.title(exit)]
-            .map(|it| Identity::error(describe(it), None, function.clone()));
-        identity.condition =
-            crate::output::first_error::failed_condition(transcript.lines.make_contiguous());
+        let [identity, title] = [summary, transcript.title(exit)]
+            .map(|it| Identity::error(describe(it), None, functions.origin.clone()));
+        let readings = self.monitor.former_log().readings(&transcript.secrets);
+        let mut identity = identity.formerly(readings.iter().map(|lines| {
+            let lines = Vec::from_iter(lines.iter().map(|line| clip(line)));
+            let summary = summarize(&lines).map(|it| it.to_string());
+            Identity::error(describe(summary), None, functions.innermost.clone())
+        }));
+        identity.condition = failed_condition(transcript.lines.make_contiguous());
         let mut incident = error_incident(IncidentKind::FailedTest, identity, output);
         incident.message = title.to_string();
         incident

@@ -177,6 +177,9 @@ pub(super) fn ioctl(k: &mut Kernel, fd: i32, request: Flags, argument: Ptr<u32>)
     {
         return copies::share_blocks(k, fd, code, argument);
     }
+    if k.poses_as_terminal(fd, request.0 as u32) {
+        return Ok(0);
+    }
     let (id, tracee) = (k.file_id(fd)?, k.tracee().clone());
     let (open, memory) = (k.usable_file(fd)?, &tracee.memory);
     match request.0 as u32 as _ {
@@ -212,7 +215,9 @@ pub(super) fn ioctl(k: &mut Kernel, fd: i32, request: Flags, argument: Ptr<u32>)
             memory.set(argument, info.send_queue as u32)?;
         }
         // Nothing is a terminal, so Linux would also reject these.
-        libc::TCGETS..=libc::TIOCSPGRP | libc::TIOCGWINSZ => return Err(Errno::ENOTTY.into()),
+        libc::TCGETS..=libc::TIOCSPGRP | libc::TCGETS2 | libc::TIOCGWINSZ => {
+            return Err(Errno::ENOTTY.into());
+        }
         request if matches!(open.object, Object::Socket(_)) => {
             return interfaces::ioctl(k, request, argument.cast());
         }

@@ -200,6 +200,7 @@ fn replace_program(
     let process = k.own_process();
     (process.tracee, process.executable) = (Arc::new(tracee), image.path);
     process.has_executed = true;
+    process.has_tested_streams = false;
     (process.sites, process.edge_names) = Default::default();
     process.signals.reset_handlers();
     process

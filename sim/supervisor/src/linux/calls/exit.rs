@@ -38,6 +38,7 @@ pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), En
     k.end_messages(exit, ends_program);
     let end = ProcessEnd {
         function: examined.function.as_deref(),
+        innermost_function: examined.innermost_function.as_deref(),
         executable: &k.processes[&pid].executable,
         exit,
         ends_program,

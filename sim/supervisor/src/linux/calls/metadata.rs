@@ -41,6 +41,9 @@ fn current_status(k: &mut Kernel, location: &Location) -> Reply<Status> {
 
 fn write_status(k: &mut Kernel, out: Ptr<stat>, location: &Location) -> Reply {
     const FIRST_VOLUME: u64 = 4;
+    if let Location::Descriptor(fd) = location {
+        k.note_status_query(*fd);
+    }
     let (status, path) = (current_status(k, location)?, named_path(k, location)?);
     let device = match status.volume {
         Some(Volume::Memory) => 3,

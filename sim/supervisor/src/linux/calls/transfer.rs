@@ -366,6 +366,7 @@ pub(super) fn send(k: &mut Kernel, request: Request) -> Reply {
         k.examine_late_output()?;
         return Ok(request.buffers.len() as i64);
     }
+    k.thread().vitals.has_worked = true;
     let is_observed = request.fd == libc::STDERR_FILENO && k.output.observer.is_some();
     let errors = is_observed.then(|| request.buffers.clone());
     let sent = send_buffers(k, request)?;

@@ -46,6 +46,7 @@ fn sample_all(k: &mut Kernel, endless: Option<u32>) -> Vec<Sample> {
         };
         let mut state = k.threads[index].describe(text);
         state.awaits_request = waits::awaits_request(k, index);
+        state.is_dormant = waits::is_dormant(k, index);
         state
     }));
     let holders = k.threads.iter().filter_map(|it| waits::mutex_holder(k, it));

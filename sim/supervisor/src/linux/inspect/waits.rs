@@ -119,6 +119,14 @@ pub(super) fn awaits_request(k: &mut Kernel, index: usize) -> bool {
     !files.is_empty() && files.iter().all(serves)
 }
 
+/// Returns whether the thread at `index` sleeps in the background and has never had any work, like that
+/// of an allocator.
+pub(super) fn is_dormant(k: &Kernel, index: usize) -> bool {
+    let thread = &k.threads[index];
+    let sleeps = thread.wait.is_some_and(|wait| !wait.for_io) && thread.hold.is_none();
+    sleeps && thread.id != thread.pid && !thread.vitals.has_worked
+}
+
 fn awaited_files(k: &Kernel, thread: &Thread) -> Vec<FileId> {
     use libc::*;
     if let Some((_, id)) = thread.call.as_ref().and_then(|it| it.descriptor) {

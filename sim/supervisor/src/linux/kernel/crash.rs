@@ -18,8 +18,10 @@ const RUST_PANIC: i32 = 101;
 /// The facts that the stack of an ending process shows.
 #[derive(Default)]
 pub(crate) struct Examination {
-    /// The function that has crashed.
+    /// The function in which the crash began.
     pub(crate) function: Option<String>,
+    /// The innermost function, which may only report the crash.
+    pub(crate) innermost_function: Option<String>,
     /// True if a panic has caused the exit code.
     pub(crate) has_panicked: bool,
     /// True if the process ends in the handler of a segmentation or an arithmetic fault.
@@ -115,7 +117,7 @@ impl Kernel {
 
     /// Logs the stack if the current process ends with a crash.
     pub(crate) fn examine_exit(&mut self, exit: Exit) -> Examination {
-        let Some(sample) = self.failing_thread(exit) else {
+        let Some(mut sample) = self.failing_thread(exit) else {
             return Examination {
                 has_panicked: exit == Exit::Code(RUST_PANIC) && self.log_panic(),
                 ..Examination::default()
@@ -126,7 +128,15 @@ impl Kernel {
         // A signal from another process arrives in an arbitrary function.
         let sent = self.own_process().signals.from_others;
         let is_own = CRASH_SIGNALS.iter().all(|it| sent & signal_bit(*it) == 0);
-        let function = is_own.then(|| self.process.unwatched(|| sample.trace.failing_function()));
+        let (mut function, mut innermost_function) = (None, None);
+        if is_own {
+            let has_printed = self.output.has_just_printed(self.pid);
+            self.process.unwatched(|| {
+                innermost_function = sample.trace.failing_function();
+                sample.trace.skip_reporting_frames(has_printed);
+                function = sample.trace.failing_function();
+            });
+        }
         if let Some(log) = StackLog::current() {
             log.add(
                 &self.process,
@@ -135,7 +145,8 @@ impl Kernel {
             );
         }
         Examination {
-            function: function.flatten(),
+            function: function.or(innermost_function.clone()),
+            innermost_function,
             has_panicked: exit == Exit::Code(GO_PANIC),
             is_handling_trap,
         }

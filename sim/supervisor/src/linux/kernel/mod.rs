@@ -4,6 +4,7 @@ mod actions;
 mod aio;
 mod arming;
 mod arrivals;
+mod buffering;
 mod clock;
 mod commands;
 mod completions;

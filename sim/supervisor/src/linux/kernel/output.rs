@@ -1,9 +1,13 @@
-//! Splits a program's output into lines.
+//! Reads a program's output, and passes on its lines as a terminal would show them.
 
-use crate::program::{Exit, OutputFn, OutputStream, ProcessEnd, ProcessEvent, ProcessObserver};
+use crate::{
+    program::{Exit, OutputFn, OutputStream, ProcessEnd, ProcessEvent, ProcessObserver},
+    terminal::as_shown,
+};
+use squall_history::Incident;
 use squall_input::secrets::Secrets;
 use squall_machine::Process;
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 /// The length in bytes at which a line is split.
 const LINE_MAX: usize = 64 << 10;
@@ -29,6 +33,8 @@ pub(crate) struct Output {
     partial_errors: BTreeMap<u32, Vec<u8>>,
     /// The process that wrote last.
     writer: Option<u32>,
+    /// The time of its write, by the host's clock.
+    written_at: Duration,
     /// True while `on_line` runs, and after it has panicked.
     pub(crate) is_in_callback: bool,
 }
@@ -42,6 +48,7 @@ impl Output {
             observer: None,
             partial_errors: BTreeMap::new(),
             writer: None,
+            written_at: Duration::ZERO,
             is_in_callback: false,
             partial: Default::default(),
             partial_writers: [None; 2],
@@ -52,9 +59,19 @@ impl Output {
 
     /// Reports that the process `pid` is about to write, unless it also wrote last.
     pub(crate) fn set_writer(&mut self, pid: u32, is_first: bool) {
+        self.written_at = self.now();
         if self.writer.replace(pid) != Some(pid) {
             self.observe(pid, ProcessEvent::Prints { is_first });
         }
+    }
+
+    fn now(&self) -> Duration {
+        Duration::from_nanos(self.process.local_time().0)
+    }
+
+    /// Returns whether the process `pid` has written last, and only a moment ago.
+    pub(super) fn has_just_printed(&self, pid: u32) -> bool {
+        self.writer == Some(pid) && self.now() <= self.written_at + Incident::EXIT_WINDOW
     }
 
     pub(crate) fn write(&mut self, stream: OutputStream, bytes: &[u8]) {
@@ -91,10 +108,9 @@ impl Output {
         for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
             line.extend(piece.iter().take(LINE_MAX - line.len()));
             if piece.ends_with(b"\n") {
-                observer(
-                    pid,
-                    ProcessEvent::ErrorLine(String::from_utf8_lossy(line).trim_end()),
-                );
+                for shown in as_shown(String::from_utf8_lossy(line).trim_end()).split('\n') {
+                    observer(pid, ProcessEvent::ErrorLine(shown.trim_end()));
+                }
                 line.clear();
             }
         }
@@ -138,20 +154,26 @@ impl Output {
         let bytes = std::mem::take(&mut self.partial[stream as usize]);
         let line = String::from_utf8_lossy(bytes.strip_suffix(b"\n").unwrap_or(&bytes));
         let is_cut = !bytes.ends_with(b"\n");
-        if is_cut || self.is_fragment[stream as usize] {
-            self.is_fragment[stream as usize] = is_cut;
-            self.observe(
-                self.writer.unwrap_or_default(),
-                ProcessEvent::PrintsFragment,
-            );
-        }
+        let is_fragment =
+            std::mem::replace(&mut self.is_fragment[stream as usize], is_cut) || is_cut;
+        let writer = self.writer.unwrap_or_default();
+        self.observe(writer, ProcessEvent::Printed(stream, &line));
         let level = match stream {
             OutputStream::Stdout => "stdout",
             OutputStream::Stderr => "stderr",
         };
-        self.process.log(level, &self.secrets.hide(&line));
-        self.is_in_callback = true;
-        (self.on_line)(stream, &line);
-        self.is_in_callback = false;
+        for shown in as_shown(&line).split('\n') {
+            if is_fragment {
+                self.observe(writer, ProcessEvent::PrintsFragment);
+            }
+            let hidden = self.secrets.hide(shown);
+            self.process.log(level, &hidden);
+            if stream == OutputStream::Stdout {
+                self.observe(writer, ProcessEvent::OutputLine(&hidden));
+            }
+            self.is_in_callback = true;
+            (self.on_line)(stream, shown);
+            self.is_in_callback = false;
+        }
     }
 }

@@ -32,6 +32,8 @@ pub(crate) struct UserProcess {
     pub(crate) command: Option<u32>,
     /// True if the process has executed a program since it was forked.
     pub(crate) has_executed: bool,
+    /// True once its program has tested whether its standard error is a terminal.
+    pub(crate) has_tested_streams: bool,
     /// True if the process adopts its orphaned descendants.
     pub(crate) is_subreaper: bool,
     /// The signal that the process receives when its parent exits, or 0.
@@ -75,6 +77,7 @@ impl UserProcess {
             is_main: true,
             command: None,
             has_executed: false,
+            has_tested_streams: false,
             is_subreaper: false,
             parent_death_signal: 0,
             sites: Sites::default(),

@@ -166,6 +166,7 @@ impl Kernel {
             limits: parent.limits.clone(),
             is_main: false,
             command: parent.command,
+            has_tested_streams: parent.has_tested_streams,
             sites: parent.sites.clone(),
             edge_names: parent.edge_names.clone(),
             ..UserProcess::first(tracee, executable, working_dir)

@@ -17,6 +17,7 @@ use crate::{
         tracee::{Backtrace, Inspector, Unwinder},
     },
     program::ProcessEvent,
+    terminal::as_shown,
 };
 
 /// The offsets in glibc's descriptor of a thread between which it names the joining thread. A
@@ -177,11 +178,12 @@ impl Kernel {
         let report = report.filter(|it| it.origin == Origin::Rust);
         let function = self.process.unwatched(|| panic.stack.failing_function());
         let place = self.process.unwatched(|| panic.stack.own_line());
+        let text = String::from_utf8_lossy(report.map_or(&[][..], |it| &it.text));
         let event = ProcessEvent::ThreadPanicked {
             place: place.as_ref().map(|(file, line)| (file.as_str(), *line)),
             is_detached: self.is_detached(thread),
             is_failed_check: panic.stack.is_failed_check(),
-            report: &String::from_utf8_lossy(report.map_or(&[][..], |it| &it.text)),
+            report: &as_shown(&text),
             name: &thread.settings.name.to_string(),
             function: function.as_deref(),
             has_lost_caller: panic.has_lost_caller || report.is_some_and(|it| it.has_lost_caller),
@@ -190,8 +192,9 @@ impl Kernel {
     }
 
     fn report_death(&mut self, report: &Report) {
+        let text = String::from_utf8_lossy(&report.text);
         let event = ProcessEvent::ThreadDied {
-            report: &String::from_utf8_lossy(&report.text),
+            report: &as_shown(&text),
             is_main: matches!(report.origin, Origin::PythonMain | Origin::JavaMain),
             has_lost_caller: report.has_lost_caller,
         };

@@ -94,6 +94,8 @@ pub(crate) struct Vitals {
     caller: Option<FileId>,
     /// True if the thread's last transfer was with `caller`, and failed or found it closed.
     pub(super) has_lost_caller: bool,
+    /// True once the thread has used a socket or a pipe, or has written to a file.
+    pub(crate) has_worked: bool,
 }
 
 impl Vitals {
@@ -114,7 +116,7 @@ impl Vitals {
     }
 
     pub(crate) fn note_accept(&mut self, connection: FileId) {
-        self.accepted = Some(connection);
+        (self.accepted, self.has_worked) = (Some(connection), true);
     }
 
     /// Returns the state of a thread that this one starts.
@@ -127,6 +129,7 @@ impl Vitals {
 
     /// Notes a transfer on a socket, or a read from a pipe.
     pub(crate) fn note_exchange(&mut self, file: FileId, has_data: bool) {
+        self.has_worked = true;
         self.has_lost_caller = !has_data && self.caller == Some(file);
         if let Some(report) = self.report.as_mut().filter(|it| it.file != file) {
             report.has_continued = true;

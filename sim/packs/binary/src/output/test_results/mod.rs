@@ -12,19 +12,10 @@ mod test_counts;
 #[cfg(test)]
 mod tests;
 
-use crate::nodes::crash::pattern;
-use regex_lite::Regex;
 use squall_history::SimTime;
 use squall_supervisor::Exit;
-use std::{
-    borrow::Cow,
-    collections::{BTreeMap, BTreeSet},
-    sync::LazyLock,
-};
+use std::collections::{BTreeMap, BTreeSet};
 use test_counts::TestCounts;
-
-/// The sequences with which runners colour their output.
-static COLOUR: LazyLock<Regex> = LazyLock::new(|| pattern(r"\x1b(\[[\d;]*[mK]\x0f?|\(B)"));
 
 /// The status of a test, in order of precedence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -172,7 +163,7 @@ impl Report {
         });
         match &output {
             Some(output) => self.go.count(output, &mut self.counts),
-            None => self.push_text(&without_colour(line)),
+            None => self.push_text(line),
         }
         self.note_first_failure();
         output
@@ -322,14 +313,6 @@ impl Report {
             }
         }
         results.all
-    }
-}
-
-fn without_colour(line: &str) -> Cow<'_, str> {
-    if line.contains('\x1b') {
-        COLOUR.replace_all(line, "")
-    } else {
-        line.into()
     }
 }
 

@@ -123,7 +123,7 @@ fn failures(statuses: &str) -> Vec<&str> {
 fn read(output: &str) -> Report {
     let mut report = Report::default();
     for line in output.split('|') {
-        report.push(line, None);
+        report.push(&squall_supervisor::as_shown(line), None);
     }
     report
 }

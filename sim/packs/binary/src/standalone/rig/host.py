@@ -124,7 +124,9 @@ class Host:
                 return bool(receiver.recv(1))
             return False
 
-    def spawn(self, program: Program, has_pipes: bool = False, calls: Sequence[int] = (), channel: int = 0) -> subprocess.Popen[bytes]:
+    def spawn(
+        self, program: Program, has_pipes: bool = False, by_line: bool = False, calls: Sequence[int] = (), channel: int = 0,
+    ) -> subprocess.Popen[bytes]:
         """Starts a program whose output goes to the log. `launch.report_calls` describes the last two arguments."""
         executable, mounts = program.installed()
         user = [shutil.which("setpriv"), "--no-new-privs", f"--reuid={USER[0]}", f"--regid={USER[1]}", "--clear-groups"]
@@ -134,8 +136,9 @@ class Host:
         env = {**ENV, **{name: with_secrets(value) for name, value in program.env.items()}}
         # The program's libraries may not suit setpriv, so the loader's variables are set after it.
         loader = [f"{name}={env.pop(name)}" for name in list(env) if name.startswith("LD_")]
+        unbuffer = ["/usr/bin/stdbuf", "-oL"] * by_line
         launch = {
-            "command": [*user, *["/usr/bin/env"] * bool(loader), *loader, executable, *map(with_secrets, program.args)],
+            "command": [*user, *["/usr/bin/env"] * bool(loader), *loader, *unbuffer, executable, *map(with_secrets, program.args)],
             "env": env,
             "readable": [("/etc/hosts", str(WORK / "hosts")), *mounts],
             "writable": [("/data", str(self.data)), *self.temporary.items()],

@@ -17,6 +17,8 @@ from .common import NotReached, with_secrets
 from .disk import Disk
 from .host import USER, Host, Program
 
+ESCAPE = re.compile(r"\x1b(\[[0-?]*[ -/]*[@-~]|\][^\a\x1b\n]*(\a|\x1b\\)|[ -/]*[0-~])")
+
 
 @dataclass
 class Node:
@@ -85,7 +87,8 @@ class Machine(Host):
         own, other = socket.socketpair()
         with own:
             with other:
-                self.process = self.spawn(self.node.program, calls=self.intercepted, channel=other.fileno())
+                by_line = bool(self.node.ready or self.node.leader)
+                self.process = self.spawn(self.node.program, by_line=by_line, calls=self.intercepted, channel=other.fileno())
             for listener in socket.recv_fds(own, 1, 1)[1] if self.intercepted else []:
                 threading.Thread(target=calls.serve, args=(listener, self.rules), daemon=True).start()
 
@@ -110,10 +113,10 @@ class Machine(Host):
         return self.process is not None and (self.process.poll() is None or (self.process.poll() == 0 and bool(self.processes())))
 
     def output(self) -> list[str]:
-        """Returns the lines since the last start."""
+        """Returns the lines since the last start, without their escape sequences."""
         with self.log.open("rb") as log:
             log.seek(self.log_offset)
-            return log.read().decode(errors="replace").splitlines()
+            return ESCAPE.sub("", log.read().decode(errors="replace")).splitlines()
 
     def last_line(self) -> str:
         # Rust ends its fatal errors with advice on backtraces.

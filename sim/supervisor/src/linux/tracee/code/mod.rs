@@ -1,5 +1,6 @@
 //! Reads the machine code, the symbols and the debug information of ELF files.
 
+mod abort_paths;
 mod cache;
 mod debug_files;
 mod frame_rules;
@@ -22,6 +23,7 @@ mod source_filter;
 mod stall_sites;
 mod symbols;
 
+pub(super) use abort_paths::CallTarget;
 pub(super) use cache::FileCache;
 pub(super) use frame_rules::{Callee, Registers};
 pub(super) use instructions::prepare_decoder;

@@ -6,6 +6,7 @@ mod go_locks;
 mod goroutines;
 mod looping;
 mod python;
+mod reporting;
 mod resolve;
 mod unwind;
 

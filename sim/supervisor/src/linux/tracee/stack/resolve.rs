@@ -108,7 +108,7 @@ impl<'a> Resolver<'a> {
             let is_interpreter = python.is_some_and(|it| it.is_interpreter(code));
             let mut lines = self.lines(code).into_iter();
             while let Some(line) = lines.next() {
-                if !line.is_runtime && !is_interpreter && depth >= trace.handler_frames {
+                if !line.is_runtime && !is_interpreter && depth >= trace.origin() {
                     focus.get_or_insert(frames.len());
                 }
                 let mut frame = frame_at(line, address(code));
@@ -167,6 +167,14 @@ pub(crate) fn resolve(mut samples: Vec<Sample>) -> Vec<Stack> {
     stacks.into_iter().map(|it| it.1).collect()
 }
 
+impl Code {
+    /// Returns whether the function with this code belongs to a runtime.
+    pub(super) fn is_in_runtime(&self) -> bool {
+        let lines = Resolver::new(Sources::Embedded).lines(self);
+        lines.last().is_none_or(|line| line.is_runtime)
+    }
+}
+
 impl Backtrace {
     /// Like [`Backtrace::failing_function`], but passes over the calls that are inlined into it.
     pub(super) fn enclosing_function(&self) -> Option<String> {
@@ -190,11 +198,11 @@ impl Backtrace {
             .and_then(|it| it.file.zip(it.line))
     }
 
-    /// Returns the innermost named function outside the runtime and any crash handler. It depends
-    /// only on the contents of the files that the program has loaded.
+    /// Returns the innermost named function outside the runtime and any handler or report of a crash.
+    /// It depends only on the contents of the files that the program has loaded.
     pub(crate) fn failing_function(&self) -> Option<String> {
         let mut resolver = Resolver::new(Sources::Embedded);
-        let lines = self.frames[self.handler_frames..]
+        let lines = self.frames[self.origin()..]
             .iter()
             .flat_map(|it| resolver.lines(it));
         let name = lines

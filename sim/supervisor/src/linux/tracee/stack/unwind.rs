@@ -70,13 +70,20 @@ pub(crate) struct Backtrace {
     pub(super) is_truncated: bool,
     /// The number of frames that belong to the handlers of a crash.
     pub(super) handler_frames: usize,
-    /// The addresses of the crashes that those handle.
+    /// The number of frames up to the last with which the program reports a failure, or 0.
+    pub(super) reporting_frames: usize,
+    /// The addresses of the crashes that the handlers handle.
     pub(crate) handled: Vec<u64>,
     /// The frames that a report shows in place of the interpreter's.
     pub(super) python: Option<PythonStack>,
 }
 
 impl Backtrace {
+    /// Returns the depth of the first frame that neither handles nor reports a failure.
+    pub(super) fn origin(&self) -> usize {
+        self.handler_frames.max(self.reporting_frames)
+    }
+
     /// Returns whether the thread is handling a crash signal, or a fatal panic of Go.
     pub(crate) fn is_handling_crash(&self) -> bool {
         let mut names = self.frames.iter().filter_map(Code::go_function);

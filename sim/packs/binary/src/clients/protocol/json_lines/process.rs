@@ -4,6 +4,7 @@ use super::messages::is_outcome;
 use crate::{
     clients::protocol::sender::shorten,
     nodes::startup::{note_line, notes},
+    output::{log::OutputLog, now},
 };
 use squall_env::Env;
 use squall_machine::{AbortKind, Process};
@@ -12,7 +13,6 @@ use squall_supervisor::{
     Exit, OutputStream, ProcessObserver, Program, RunOptions, UnavailableCalls, run_with,
 };
 use std::{
-    collections::VecDeque,
     future::{pending, poll_fn},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     task::Poll,
@@ -36,8 +36,8 @@ struct Output {
     received: String,
     /// The first line of standard output that no operation waited for.
     unexpected: Option<String>,
-    /// The last lines of standard error.
-    log: VecDeque<String>,
+    /// The standard error.
+    log: OutputLog,
 }
 
 /// A running client program. Dropping this kills it at once.
@@ -76,10 +76,7 @@ impl ClientProcess {
                 return;
             }
             if stream == OutputStream::Stderr {
-                if output.log.len() == LOG_LINES {
-                    output.log.pop_front();
-                }
-                output.log.push_back(shorten(line));
+                output.log.push(now(), line);
             } else if std::mem::take(&mut output.awaits_line) {
                 _ = lines.send(Event::Line(line.to_string()));
                 line.clone_into(&mut output.received);
@@ -154,15 +151,21 @@ impl ClientProcess {
         }
     }
 
-    /// Returns the last line of standard error.
+    /// Returns the error that led to the program's exit.
     pub(super) fn last_error(&self) -> String {
-        let last = lock(&self.output).log.back().cloned();
-        last.unwrap_or_else(|| "it printed no error".to_string())
+        let error = lock(&self.output).log.last_words(now());
+        error.map_or("it printed no error".to_string(), |line| shorten(&line))
     }
 
     /// Describes the end of standard error, and the possible causes of an exit.
     pub(super) fn log_excerpt(&self) -> String {
-        let log = Vec::from_iter(lock(&self.output).log.iter().cloned());
+        let log = Vec::from_iter(
+            lock(&self.output)
+                .log
+                .ends(0, LOG_LINES)
+                .iter()
+                .map(|line| shorten(line)),
+        );
         let notes = notes(&self.program, &self.unavailable, &log);
         let heading = if log.is_empty() {
             "It printed nothing to standard error."
