@@ -163,7 +163,8 @@ impl Task for DryRunTask {
 
 /// Returns whether a failed execution has sent a request, or has reported the result of a test.
 fn has_started(execution: &ExecutionRecord) -> bool {
-    !execution.periods.is_empty() || !execution.failed.is_empty() || !execution.passed.is_empty()
+    let names_test = execution.failed.iter().any(|test| test.name.is_some());
+    names_test || !execution.periods.is_empty() || !execution.passed.is_empty()
 }
 
 /// Returns whether a failed execution ended with an error.
