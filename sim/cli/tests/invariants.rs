@@ -377,7 +377,7 @@ fn a_rare_error_is_a_lead_until_the_user_lists_it() {
     assert!(!shown.contains("every"), "{shown}");
     for (format, part) in [
         ("text", "<b>page"),
-        ("markdown", r"&lt;b&gt;page \[1m \["),
+        ("markdown", r"&lt;b&gt;page \["),
         ("junit", "&lt;b&gt;page"),
         ("github", "::notice title=leads::"),
     ] {

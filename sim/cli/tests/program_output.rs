@@ -152,6 +152,7 @@ fn a_crash_is_named_after_where_it_began() {
             ("log", "read_log", "cannot parse the log"),
             ("checkpoint", "read_checkpoint", "there is no checkpoint"),
             ("serve", "handle", "SIGSEGV"),
+            ("count", "count_for_ever", "SIGSEGV"),
         ] {
             let output = project.in_mode(mode).expect("run s.yaml --json", 1, &[]);
             let record: Value = serde_json::from_str(output.lines().next().unwrap()).unwrap();
@@ -279,4 +280,29 @@ fn a_regression_with_a_former_name_is_still_the_same_bug() {
     project
         .in_mode("serve")
         .expect(verify, 1, &["FAILS DIFFERENTLY"]);
+}
+
+#[test]
+#[ignore = "runs four sweeps"]
+fn a_new_mark_covers_no_failure_that_only_had_its_name_before() {
+    let project = Project::new("");
+    let sweep = "sweep s.yaml --count 1 --jobs 1";
+    let closing = "for step in 1 2 3; do echo closing; done; exit 1";
+    let fails = |error: &str| project.with_script(&format!("sleep 2; {error}{closing}"), "");
+    fails("").expect(sweep, 1, &["printing: closing"]);
+    let mark = "night mark-known no-panic/refusal --link https://example.com --until 2099-01-31";
+    expect_exit(
+        &squall(project.0.path(), &Vec::from_iter(mark.split(' '))),
+        0,
+    );
+    fails("").expect(sweep, 0, &["1 known failure"]);
+    fails("echo ERROR a gap; ").expect(sweep, 1, &["printing: ERROR a gap"]);
+}
+
+#[test]
+fn a_stored_pattern_with_colours_still_matches() {
+    let project = Project::new(NEVER);
+    let keys = r"events: { forbidden: '\x1b\[31mERROR(\x1b\[[0-9;]*m)? gap\r$' }";
+    let project = project.with_script(r"printf '\033[31mERROR\033[0m gap\r\n'", keys);
+    project.expect("run s.yaml", 1, &["`forbidden` occurred on n1"]);
 }

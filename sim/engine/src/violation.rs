@@ -62,6 +62,9 @@ pub(crate) struct Target {
     /// True if the checker reported another violation first.
     #[serde(default)]
     is_later: bool,
+    /// True if `cause` is from a file, and so may be a former name.
+    #[serde(default)]
+    is_stored: bool,
 }
 
 impl From<Violation> for Target {
@@ -74,6 +77,7 @@ impl From<Violation> for Target {
             test: None,
             endpoint: None,
             is_later: false,
+            is_stored: false,
         }
     }
 }
@@ -93,6 +97,7 @@ impl Target {
             test: None,
             endpoint: None,
             is_later: true,
+            is_stored: true,
         })
     }
 
@@ -167,7 +172,7 @@ impl Target {
             .as_ref()
             .map_or("", |symptom| &symptom.summary);
         let mentions = |text: &str| finding.witness.summary.contains(text) || stated.contains(text);
-        let former = Vec::from_iter(finding.former_findings());
+        let former = Vec::from_iter(finding.former_findings().filter(|_| self.is_stored));
         let names = [finding].into_iter().chain(&former);
         let causes = names.flat_map(|named| [stable_cause_of(named), cause_of(named)]);
         let causes = Vec::from_iter(causes.flatten());
@@ -185,7 +190,7 @@ impl Target {
             .violations()
             .filter(|finding| finding.checker == self.violation.checker);
         own.find(|finding| {
-            let former = Vec::from_iter(finding.former_findings());
+            let former = Vec::from_iter(finding.former_findings().filter(|_| self.is_stored));
             let causes = [*finding].into_iter().chain(&former).flat_map(causes_in);
             let causes = Vec::from_iter(causes.flatten().map(str::to_string));
             self.matches(&finding.kind, (&causes, finding.family()), |text| {

@@ -110,6 +110,8 @@ pub struct KnownFailure {
     pub with: Vec<String>,
     /// The worst that a missed write may be.
     pub severity: Option<Severity>,
+    /// True if the [former names](RunFinding::former_findings) of a violation do not count.
+    pub is_exact: bool,
     /// The bug that the violation must have, according to experiments.
     pub(crate) bug: Option<BugKey>,
     /// The accepted rate of the failure, by scenario.
@@ -161,6 +163,10 @@ impl KnownFailure {
 
     /// Like [`KnownFailure::names`], for any fingerprint that `finding` has had.
     fn names_finding(&self, scenario: &str, finding: &RunFinding) -> bool {
+        if self.is_exact {
+            return self.names(scenario, &finding.fingerprint)
+                && !self.bug.iter().any(|bug| finding.only_resembled(bug));
+        }
         let mut fingerprints = finding.fingerprints();
         fingerprints.any(|fingerprint| self.names(scenario, fingerprint))
     }

@@ -1,6 +1,20 @@
-//! Keeps the hashes of system files equal to those that earlier releases stored.
+//! Keeps the meaning and the hashes that earlier releases gave system files.
 
+use regex_lite::Regex;
 use serde_yaml::Value as Yaml;
+use std::{borrow::Cow, sync::LazyLock};
+
+/// The parts of a pattern that stand for a colour code, or for the carriage return that ends a line.
+static CONTROLS: LazyLock<Regex> = LazyLock::new(|| {
+    let escape = r"\x1b|\\(?:x|u00)1[bB]|\\[xu]\{0*1[bB]\}";
+    let pattern = format!(r"(?:{escape})(?:\\\[[^m]*m|[^m|()]{{1,12}}m)|\\r(?<end>\$?)$");
+    Regex::new(&pattern).expect("the pattern is valid")
+});
+
+/// Returns `pattern` without those parts. Release 0c36d01e matched lines that still had them.
+pub(crate) fn without_controls(pattern: &str) -> Cow<'_, str> {
+    CONTROLS.replace_all(pattern, "(?:)$end")
+}
 
 /// Restores the former name of `leadership` in a document or a role, so that hashes stay the same.
 pub(crate) fn with_original_keys(section: Yaml) -> Yaml {

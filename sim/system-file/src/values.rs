@@ -302,7 +302,7 @@ impl Scalar for Pattern {
     const FORM: &str = "a regular expression";
 
     fn parse(text: &str) -> Result<Self, (String, String)> {
-        let regex = Regex::new(text).map_err(|error| {
+        let regex = Regex::new(&crate::stored::without_controls(text)).map_err(|error| {
             let help = "put it in single quotes, and escape punctuation with `\\`";
             (
                 format!("invalid regular expression: {error}"),

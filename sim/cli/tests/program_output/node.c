@@ -57,6 +57,10 @@ OWN void serve(int request) {
     }
 }
 
+OWN void count_for_ever(int first) {
+    for (;;) counters[first++]++;
+}
+
 OWN void *tidy_up(void *unused) {
     for (;;) sleep(1000);
     return unused;
@@ -92,6 +96,8 @@ int main(int argc, char **argv) {
     if (IS("checkpoint")) read_checkpoint(one);
     if (IS("serve")) serve(0);
     if (IS("serve-again")) serve(1);
+    if (IS("count")) count_for_ever(0);
+    if (IS("count-again")) count_for_ever(1);
     if (IS("colour")) {
         fputs("\033[31mERROR\033[0m \033[2mdb:\033[0m the log has a gap\nclosing\n", stderr);
         return 1;

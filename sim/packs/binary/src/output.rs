@@ -25,7 +25,7 @@ const LINE_MAX: usize = 400;
 
 /// The text that differs between occurrences of one error: timestamps, addresses and long ids.
 static VARIABLE_TEXT: LazyLock<Regex> = LazyLock::new(|| {
-    let timestamp = r"\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d)?";
+    let timestamp = r"\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)?";
     Regex::new(&format!(
         r"(?<time>{timestamp}\s*)|0x[0-9a-f]+|\b[0-9a-f]{{14,}}\b"
     ))

@@ -126,13 +126,22 @@ impl RunFinding {
 
     /// Returns whether `bug` shows itself as this finding does.
     pub fn resembles(&self, bug: &BugKey) -> bool {
-        let is_alike = if bug.is_former() {
+        self.resembles_now(bug) || self.only_resembled(bug)
+    }
+
+    /// Returns whether this finding resembles `bug` only under a former name.
+    pub(crate) fn only_resembled(&self, bug: &BugKey) -> bool {
+        let mut former = self.former_findings();
+        former.any(|former| former.resembles_now(bug)) && !self.resembles_now(bug)
+    }
+
+    fn resembles_now(&self, bug: &BugKey) -> bool {
+        if bug.is_former() {
             bug.manifestation == self.former_manifestation()
         } else {
             let own = self.manifestation_at(bug.signature.as_ref());
             bug.manifestation == own || bug.manifestation == without_state(own)
-        };
-        is_alike || self.former_findings().any(|former| former.resembles(bug))
+        }
     }
 
     /// Returns whether this finding resembles `bug`, and its run has the faults that `bug` needs.

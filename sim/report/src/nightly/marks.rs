@@ -34,6 +34,8 @@ pub(super) struct StoredMark {
     severity: Option<Severity>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     rates: BTreeMap<String, FailureRate>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    exact: bool,
     link: String,
     until: u64,
 }
@@ -56,6 +58,7 @@ impl StoredMark {
             with: self.with,
             severity: self.severity,
             rates: self.rates,
+            is_exact: self.exact,
             link: self.link,
             until: self.until,
             ..KnownFailure::default()
@@ -84,6 +87,7 @@ pub fn mark_line(entry: &KnownFailure, fingerprint: &str) -> String {
         with: entry.with,
         severity: entry.severity,
         rates: entry.rates,
+        exact: entry.is_exact,
         link: entry.link,
         until: entry.until,
     };
@@ -102,6 +106,20 @@ pub struct Marking {
     /// The number of runs of the latest sweep that look the same, but that `entries` do not cover,
     /// because their cause was not tested.
     pub untested: u64,
+}
+
+/// Returns whether another failure can have had this fingerprint or manifestation in release 0c36d01e.
+fn may_be_former(name: &str) -> bool {
+    const KINDS: [&str; 6] = [
+        "panic",
+        "refusal",
+        "child-crash",
+        "client-crash",
+        "restart-loop",
+        "failed-test",
+    ];
+    let parts = Vec::from_iter(name.split('/'));
+    matches!(parts[..], [crate::cause::NO_PANIC, kind, _, ..] if KINDS.contains(&kind))
 }
 
 /// Returns the occurrences that `entry` may cover. For a bug, they include the untested failures
@@ -281,6 +299,12 @@ impl NightlyHistory {
                 bugs.extend(latest().filter_map(bug));
             }
             entries.extend(bugs.into_iter().map(|bug| entry_for(bug, template, &named)));
+        }
+        for entry in &mut entries {
+            let cause = entry.bug.iter().map(|bug| &bug.manifestation);
+            entry.is_exact = cause
+                .chain(&entry.fingerprints)
+                .any(|name| may_be_former(name));
         }
         let is_missed = |it: &&Occurrence<'_>| it.night == last && !it.is_tested();
         let untested = (entries.iter().filter(|entry| entry.bug.is_some()))

@@ -134,6 +134,15 @@ impl<'s> Groups<'s> {
             group.found.ids.insert(id);
             let former = result.findings.first().and_then(RunFinding::former_bug);
             group.found.ids.extend(former.as_ref().map(BugKey::id));
+            let renamed = result
+                .findings
+                .iter()
+                .take(1)
+                .flat_map(RunFinding::former_findings);
+            group
+                .found
+                .ids
+                .extend(renamed.map(|former| former.bug().id()));
             if group.found.bug.is_some() {
                 let rest = consequences(result, unexplained(result));
                 group.found.consequences.extend(rest);

@@ -38,8 +38,8 @@ impl Occurrence<'_> {
         self.found.bug.is_some()
     }
 
-    /// Returns whether this bug has a place, and succeeds the bug of `earlier`, which has none. `all`
-    /// are the tested occurrences in their scenario.
+    /// Returns whether this bug has a place, and succeeds the bug of `earlier`, which has none or is its
+    /// former name. `all` are the tested occurrences in their scenario.
     fn continues(&self, earlier: &Occurrence<'_>, all: &[Occurrence<'_>]) -> bool {
         let (Some(own), Some(former)) = (&self.found.bug, &earlier.found.bug) else {
             return false;
@@ -53,7 +53,10 @@ impl Occurrence<'_> {
         let has_gained_place = former.is_former()
             && !own.is_former()
             && (is_alike || self.found.ids.contains(&former.id()));
-        (has_gained_place || own.earlier_identities().contains(former))
+        let was_renamed = own.manifestation != former.manifestation
+            && self.found.merged_into.as_ref() != Some(former)
+            && self.found.ids.contains(&former.id());
+        (has_gained_place || was_renamed || own.earlier_identities().contains(former))
             // While a known failure has the former bug, sweeps still report it.
             && all.iter().all(|it| it.night < self.night || it.found.bug != earlier.found.bug)
     }

@@ -91,6 +91,8 @@ arguments! {
         event: Values<Text>,
         /// the fingerprint of a violation that the run also has
         with: Values<Fingerprint>,
+        /// true if the coarser name that an earlier release gave a crash or an exit does not count
+        exact: Option<bool>,
     }
     check |entry, check| {
         if entry.fingerprint.0.is_empty() && entry.cause.is_none() && !check.has_unknown_keys() {
@@ -131,6 +133,7 @@ impl From<Entry> for KnownFailure {
         known.witnesses = entry.witness.into_strings();
         known.faults = entry.fault.into_strings();
         known.events = entry.event.into_strings();
+        known.is_exact = entry.exact == Some(true);
         known.with = entry.with.into_strings();
         known.severity = entry.severity.and_then(|name| Severity::named(&name.0));
         if let Some(cause) = entry.cause {
@@ -232,6 +235,7 @@ fn render(entry: &KnownFailure, indent: &str) -> String {
             .into_iter()
             .chain(keys.into_iter().filter_map(render_key)),
     );
+    lines.extend(entry.is_exact.then(|| "exact: true".to_string()));
     lines.extend((!entry.rates().is_empty()).then(|| "rates:".to_string()));
     lines.extend(
         entry

@@ -188,7 +188,7 @@ impl ErrorLog {
         let identity = self
             .summary
             .identity(self.with_frame(default, message), &ending);
-        let readings = self.former.readings(&Secrets::default());
+        let readings = self.former.readings(&Secrets::default(), end.exit);
         let identity = trim(identity).formerly(readings.iter().filter_map(|lines| {
             let former = FormerReading::of(lines, &[], &self.summary);
             let (default, message) = self.reason(end, former.cause(&ending))?;

@@ -146,7 +146,7 @@ impl Progress {
         if matches!(cause, ExitReason::Exception(message) if is_bug(message)) {
             identity.function = output.raising_function();
         }
-        let readings = self.monitor.former_log().readings(&self.secrets);
+        let readings = self.monitor.former_log().readings(&self.secrets, end.exit);
         identity.formerly(readings.iter().map(|lines| {
             let former = FormerReading::of(lines, &kind.fatal, &output);
             former.identity(describe(&former.cause(end)), end)

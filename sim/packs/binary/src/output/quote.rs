@@ -1,10 +1,11 @@
 //! Chooses the error that a report quotes from a program's output.
 //!
-//! These decide, in this order:
+//! An error is not relevant to an exit if the program went on after a pause, and printed more than routine
+//! lines and other errors. Among the rest, these decide, in this order:
 //!
 //! 1. No node has printed such a line and remained healthy.
 //! 2. The line is fatal, or the program ended within a second of it.
-//! 3. Its severity. An exception ranks between an error and a fatal line.
+//! 3. Its severity. An exception ranks between an error and a fatal line, and an assertion above all.
 //! 4. It is the first, because later ones usually follow from it. But a program tends to wrap an
 //!    exception and to end with a plain message, so of those the last counts.
 //!
@@ -26,6 +27,9 @@ const SHUTDOWN_MAX: Duration = Duration::from_secs(30);
 /// The longest pause between two lines of one report.
 const PAUSE_MAX: Duration = Duration::from_millis(10);
 
+/// The time after an error from which on further output shows that the program went on.
+const CONTINUATION: Duration = Duration::from_millis(100);
+
 /// The number of lines that count as the end of the output.
 const END_LINES: usize = 3;
 
@@ -38,6 +42,7 @@ enum Weight {
     Error,
     Exception,
     Fatal,
+    Assertion,
 }
 
 /// An error of a program.
@@ -58,7 +63,7 @@ struct Candidate {
 
 impl Candidate {
     fn rank(&self) -> (bool, bool, Weight) {
-        let is_close = self.is_recent || self.weight == Weight::Fatal;
+        let is_close = self.is_recent || self.weight >= Weight::Fatal;
         (self.is_new, is_close, self.weight)
     }
 }
@@ -80,6 +85,7 @@ fn weigh(lines: &[&Line], texts: &[&str], index: usize) -> Option<(Weight, Optio
         LineSeverity::Routine | LineSeverity::Warning => return None,
         LineSeverity::Failure => Weight::Failure,
         LineSeverity::Error => Weight::Error,
+        LineSeverity::Fatal if is_assertion(rest[0]) => Weight::Assertion,
         LineSeverity::Fatal => Weight::Fatal,
     };
     (!is_handled(before, rest)).then_some((weight, None))
@@ -109,6 +115,8 @@ pub(super) fn choose(
     is_healthy: &dyn Fn(&Line) -> bool,
 ) -> Option<Quote> {
     let texts = Vec::from_iter(lines.iter().map(|line| line.text.as_str()));
+    let is_plain = |line: &&&Line| matches!(line.severity, None | Some(LineSeverity::Failure));
+    let last_plain = lines.iter().rfind(is_plain).map(|line| line.at);
     let mut all = Vec::<Candidate>::new();
     for (index, line) in lines.iter().enumerate() {
         let age = end.map_or(Duration::ZERO, |end| end.saturating_sub(line.at));
@@ -122,9 +130,14 @@ pub(super) fn choose(
         });
         let (is_new, is_recent) = (!is_healthy(line), age <= RECENT);
         let is_severe = weight >= Weight::Error;
+        let has_gone_on = last_plain > Some(line.at + CONTINUATION)
+            && index + END_LINES < lines.len()
+            && parsed.is_none()
+            && weight != Weight::Assertion;
         let is_relevant = match end {
+            Some(_) if has_gone_on => false,
             Some(_) if is_new => is_recent || is_severe,
-            Some(_) => is_recent && weight == Weight::Fatal,
+            Some(_) => is_recent && weight >= Weight::Fatal,
             None => is_new || is_severe,
         };
         all.extend(is_relevant.then_some(Candidate {
@@ -141,15 +154,15 @@ pub(super) fn choose(
     let mut chosen = match all[last].weight {
         Weight::Exception => last,
         Weight::Failure if end.is_some() && all[last].index + END_LINES >= lines.len() => last,
-        Weight::Failure | Weight::Error | Weight::Fatal => first,
+        Weight::Failure | Weight::Error | Weight::Fatal | Weight::Assertion => first,
     };
-    let is_fatal = all[chosen].weight == Weight::Fatal && all[chosen].is_recent;
+    let is_fatal = all[chosen].weight >= Weight::Fatal && all[chosen].is_recent;
     while let [.., earlier, current] = &all[..=chosen]
         && earlier.index + 1 == current.index
         && earlier.is_new
         && lines[current.index].at <= lines[earlier.index].at + PAUSE_MAX
         && current.parsed.is_none()
-        && !is_assertion(texts[current.index])
+        && current.weight != Weight::Assertion
     {
         chosen -= 1;
     }
@@ -178,7 +191,18 @@ mod tests {
         for (output, expected) in [
             ("0 starting|0 goodbye|0 INFO exiting", "goodbye"),
             ("0 ERROR gap|0 closing|0 ERROR exiting", "ERROR gap"),
-            ("4000 ERROR gap|0 closing|0 closed|0 bye|0 bye", "ERROR gap"),
+            (
+                "4000 ERROR gap|9 INFO a|0 INFO b|0 INFO c|0 WARN d",
+                "ERROR gap",
+            ),
+            (
+                "500 ERROR slow peer|400 a b|300 c d|0 too short",
+                "too short",
+            ),
+            (
+                "300 a fatal alert|0 Assertion `a' failed.",
+                "Assertion `a' failed.",
+            ),
             ("40000 ERROR gap|0 bye", "bye"),
             ("4000 ERROR slow peer|0 cannot open it", "cannot open it"),
             ("500 ERROR slow peer|0 FATAL gap|0 bye", "FATAL gap"),

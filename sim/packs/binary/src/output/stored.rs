@@ -13,7 +13,7 @@ use crate::file::Pattern;
 use regex_lite::Regex;
 use squall_history::Identity;
 use squall_input::secrets::Secrets;
-use squall_supervisor::{OutputStream, ProcessEvent};
+use squall_supervisor::{Exit, OutputStream, ProcessEvent, as_shown};
 use std::{collections::VecDeque, sync::LazyLock, time::Duration};
 
 /// The number of lines, and of their bytes, that are stored.
@@ -66,19 +66,31 @@ impl FormerLog {
         }
     }
 
-    /// Returns each sequence of lines that the release may have read.
-    pub(crate) fn readings(&self, secrets: &Secrets) -> Vec<Vec<String>> {
+    /// Returns each sequence of lines that the release may have read before `exit`.
+    pub(crate) fn readings(&self, secrets: &Secrets, exit: Exit) -> Vec<Vec<String>> {
         let of = |streams: &[OutputStream]| {
             let lines = self.lines.iter().filter(|(own, _)| streams.contains(own));
-            Vec::from_iter(lines.map(|(_, line)| secrets.hide(line).into_owned()))
+            Vec::from_iter(lines.map(|(_, line)| hide(secrets, line)))
         };
         let mut readings = vec![of(&[OutputStream::Stdout, OutputStream::Stderr])];
-        let errors = of(&[OutputStream::Stderr]);
-        if self.was_buffered && errors.len() < self.lines.len() {
-            readings.push([errors.clone(), of(&[OutputStream::Stdout])].concat());
-            readings.push(errors);
+        let mut lines = of(&[OutputStream::Stderr]);
+        if self.was_buffered && lines.len() < self.lines.len() {
+            if crash_signal(exit).is_none() {
+                lines.extend(of(&[OutputStream::Stdout]));
+            }
+            readings.push(lines);
         }
         readings
+    }
+}
+
+/// Returns `line` without secrets. It keeps its escape sequences, unless one of them splits a secret.
+fn hide(secrets: &Secrets, line: &str) -> String {
+    let hidden = secrets.hide(line);
+    let shown = as_shown(&hidden);
+    match secrets.hide(&shown) {
+        text if text == shown => hidden.to_string(),
+        text => text.into_owned(),
     }
 }
 

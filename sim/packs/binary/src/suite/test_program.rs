@@ -407,7 +407,10 @@ impl TestRun<'_> {
         let summary = summarize(transcript.lines.make_contiguous()).map(|it| it.to_string());
         let [identity, title] = [summary, transcript.title(exit)]
             .map(|it| Identity::error(describe(it), None, functions.origin.clone()));
-        let readings = self.monitor.former_log().readings(&transcript.secrets);
+        let readings = self
+            .monitor
+            .former_log()
+            .readings(&transcript.secrets, exit);
         let mut identity = identity.formerly(readings.iter().map(|lines| {
             let lines = Vec::from_iter(lines.iter().map(|line| clip(line)));
             let summary = summarize(&lines).map(|it| it.to_string());

@@ -70,6 +70,10 @@ fn accesses_null(instruction: &Instruction) -> bool {
         && (instruction.memory_displacement64() as i64).unsigned_abs() < 4096
 }
 
+fn is_trap(instruction: &Instruction) -> bool {
+    [Mnemonic::Ud2, Mnemonic::Hlt, Mnemonic::Int3].contains(&instruction.mnemonic())
+}
+
 impl<'a> Search<'a> {
     fn of(module: &'a Module) -> Option<Search<'a>> {
         let file = module.file.code()?;
@@ -86,6 +90,14 @@ impl<'a> Search<'a> {
         let mut decoder = decoder(self.file.bytes_from(address)?);
         decoder.set_ip(address);
         Some(decoder.decode()).filter(|found| !found.is_invalid())
+    }
+
+    /// Returns the call that ends with `address`.
+    fn call_before(&self, address: u64) -> Option<Instruction> {
+        CALL_LENGTHS.into_iter().find_map(|len| {
+            let call = self.decode((address + 1).checked_sub(len)?)?;
+            (call.mnemonic() == Mnemonic::Call && call.len() as u64 == len).then_some(call)
+        })
     }
 
     /// Returns the name of the function to which `branch` leads through the offset table.
@@ -153,7 +165,7 @@ impl<'a> Search<'a> {
             let end = match (instruction.mnemonic(), assumed) {
                 (_, Some((_, ending))) => Some(ending),
                 (Mnemonic::Ret, _) => Some(Ending::Returns),
-                (Mnemonic::Ud2 | Mnemonic::Hlt | Mnemonic::Int3, _) => Some(Ending::Stops),
+                _ if is_trap(&instruction) => Some(Ending::Stops),
                 _ if accesses_null(&instruction) => Some(Ending::Aborts),
                 (Mnemonic::Call, _) => {
                     Some(self.callee(&instruction, depth)).filter(|&end| end != Ending::Returns)
@@ -224,12 +236,27 @@ impl Module {
     pub(crate) fn call_target(&self, address: u64) -> Option<CallTarget<'_>> {
         guarded(|| {
             let search = Search::of(self)?;
-            CALL_LENGTHS.into_iter().find_map(|len| {
-                let call = search.decode((address + 1).checked_sub(len)?)?;
-                (call.mnemonic() == Mnemonic::Call && call.len() as u64 == len).then_some(())?;
-                let local = (len == CALL_LEN).then(|| CallTarget::Local(call.near_branch64()));
-                search.import(&call).map(CallTarget::Imported).or(local)
-            })
+            let call = search.call_before(address)?;
+            let is_direct = call.op0_kind() == OpKind::NearBranch64;
+            let local = is_direct.then(|| CallTarget::Local(call.near_branch64()));
+            search.import(&call).map(CallTarget::Imported).or(local)
         })
+    }
+
+    /// Returns whether the code at `address` is meant to end the process. If `is_calling`, that is the last
+    /// byte of a call, and otherwise the instruction that has crashed.
+    pub(crate) fn ends_on_purpose(&self, address: u64, is_calling: bool) -> bool {
+        let ends = guarded(|| {
+            let mut search = Search::of(self)?;
+            if !is_calling {
+                let instruction = search.decode(address)?;
+                return Some(is_trap(&instruction) || accesses_null(&instruction));
+            }
+            let (start, code) = search.file.function_at(address)?;
+            let call = search.call_before(address)?;
+            let is_last = address + 1 == start + code.len() as u64;
+            Some(is_last || search.callee(&call, 0) != Ending::Returns)
+        });
+        ends == Some(true)
     }
 }

@@ -1,7 +1,7 @@
 //! Finds the frames with which a program reports its own failure and aborts.
 //!
-//! A frame *reports* if its function cannot return, and only such functions lie between it and the
-//! signal. After the process has printed something, two more kinds do:
+//! A frame *reports* if its function cannot return, and only such functions lie between it and a signal
+//! that they raised on purpose. After the process has printed something, two more kinds do:
 //!
 //! * A function with very many callers that itself calls `abort`. It is a logger with a fatal level.
 //! * One that would abort once its callee returned. The crash has then merely interrupted the report.
@@ -41,6 +41,8 @@ impl Backtrace {
                 continue;
             }
             let is_interrupted = has_printed && depth > first && module.aborts_after(address);
+            is_on_path = is_on_path
+                && (fatal_call.is_some() || module.ends_on_purpose(address, depth > first));
             if !is_on_path && !is_interrupted {
                 continue;
             }
