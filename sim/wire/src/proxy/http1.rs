@@ -1,4 +1,7 @@
-//! Divides an HTTP/1 connection into messages. Each chunk after the first is a further message.
+//! Divides an HTTP/1 connection into messages.
+//!
+//! A request is one message, however it is chunked. A response may be a stream that never ends, so
+//! each of its chunks after the first is a further message.
 
 use super::unit::{Division, Role, Unit};
 use crate::{
@@ -40,6 +43,12 @@ impl Divider {
             senders: [Client, Server].map(sender),
             unanswered: VecDeque::new(),
         }
+    }
+
+    /// Returns whether the client has written only a part of a request.
+    pub(super) fn is_writing(&self) -> bool {
+        let client = &self.senders[Client as usize];
+        client.is_open || client.is_ending
     }
 
     /// Divides a write. Returns false if the connection has left the protocol.
@@ -87,6 +96,7 @@ impl Divider {
                     (true, !continues)
                 }
                 Part::Chunk(chunk) if chunk.is_empty() => (false, false),
+                Part::Chunk(_) if by == Client => (false, false),
                 Part::Trailer => (false, this.is_open && !continues),
                 Part::Chunk(_) | Part::Rest => (!this.is_open, true),
             };

@@ -72,6 +72,19 @@ pub(super) struct Divider {
 }
 
 impl Divider {
+    /// Returns whether the client has written only a part of a request with this name.
+    pub(super) fn is_writing(&self, name: &str) -> bool {
+        let mut named = self.calls.values().filter(|call| *call.name == *name);
+        named.any(|call| {
+            let body = &call.bodies[Client as usize];
+            if call.is_grpc {
+                !body.prefix.is_empty()
+            } else {
+                !body.has_ended
+            }
+        })
+    }
+
     /// Divides a write that follows the preface.
     pub(super) fn divide(&mut self, by: ConnectionEnd, bytes: &[u8], out: &mut Division<'_>) {
         let (mut buffer, mut at) = (std::mem::take(&mut self.buffers[by as usize]), 0);

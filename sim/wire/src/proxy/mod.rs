@@ -41,6 +41,17 @@ enum Protocol {
     Other,
 }
 
+impl Protocol {
+    /// Returns whether a request with this name may still lack a part.
+    fn is_writing(&self, name: &str) -> bool {
+        match self {
+            Protocol::Http1(divider) => divider.is_writing(),
+            Protocol::Http2(divider) => divider.is_writing(name),
+            Protocol::Undecided | Protocol::Other => false,
+        }
+    }
+}
+
 /// The proxy of one connection. It must receive every write.
 #[derive(Default)]
 pub struct Proxy {
@@ -69,16 +80,17 @@ impl Proxy {
             if fate.treatment != Treatment::Strand {
                 return Some(fate);
             }
-            strands.get_or_insert(fate.fault);
+            strands.get_or_insert_with(|| (fate.fault, name.to_string()));
             None
         });
-        if let Some(fault) = strands {
+        if let Some((fault, name)) = strands {
             assert!(by == Client, "only a request can be stranded");
-            (self.stranded).get_or_insert_with(|| Stranded::new(fault, self.arrived));
+            (self.stranded).get_or_insert_with(|| Stranded::new(fault, name, self.arrived));
         }
         if let Some(stranded) = &mut self.stranded
             && by == Client
             && !completed.is_empty()
+            && !self.protocol.is_writing(&stranded.name)
         {
             stranded.complete(self.written[by as usize] as u64);
         }

@@ -29,6 +29,8 @@ enum Stage {
 
 pub(super) struct Stranded {
     fault: usize,
+    /// The name of the request.
+    pub(super) name: String,
     stage: Stage,
     kept: Vec<u8>,
     /// The offset of the kept bytes in the client's stream.
@@ -39,9 +41,10 @@ pub(super) struct Stranded {
 
 impl Stranded {
     /// Starts to keep what the client sends after the bytes that have `arrived`.
-    pub(super) fn new(fault: usize, arrived: [u64; 2]) -> Stranded {
+    pub(super) fn new(fault: usize, name: String, arrived: [u64; 2]) -> Stranded {
         Stranded {
             fault,
+            name,
             stage: Stage::Writing,
             kept: Vec::new(),
             start: arrived[Client as usize],

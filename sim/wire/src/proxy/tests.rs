@@ -305,3 +305,37 @@ fn a_request_that_is_incomplete_at_the_end_of_its_fault_is_only_held() {
     it.send(Client, b"y");
     assert!(!it.proxy.is_severed() && it.received[0].ends_with(b"xy"));
 }
+
+#[test]
+fn a_request_is_one_message_and_is_stranded_whole_however_it_is_chunked() {
+    let earlier = "GET /b HTTP/1.1\r\n\r\n";
+    let request = "POST /a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n\
+        1\r\na\r\n2\r\nbc\r\n0\r\nDigest: d\r\n\r\n";
+    let all = format!("{earlier}{request}");
+    for end in earlier.len()..all.len() {
+        let mut it = Connection::new(Treatment::Strand, &[2], 1000);
+        it.send(Client, &all.as_bytes()[..end]);
+        assert!(!it.proxy.is_severed(), "after {:?}", &all[..end]);
+        it.send(Client, &all.as_bytes()[end..]);
+        assert!(it.proxy.is_severed(), "after {:?}", &all[..end]);
+        it.forward(5, true);
+        assert_eq!(it.received[0], all.as_bytes());
+        assert_eq!(it.started, ["GET /b", "POST /a"]);
+        assert_eq!(it.completed, 2);
+    }
+}
+
+#[test]
+fn the_end_of_another_call_does_not_sever_a_stranded_request() {
+    let mut it = Connection::http2(Treatment::Strand, &[1], 1000);
+    it.headers(Client, 1, 0, &[(":method", "PUT"), (":path", "/a")]);
+    it.headers(
+        Client,
+        3,
+        END_STREAM,
+        &[(":method", "GET"), (":path", "/b")],
+    );
+    assert!(!it.proxy.is_severed());
+    it.send(Client, &encode(DATA, END_STREAM, 1, b"body"));
+    assert!(it.proxy.is_severed());
+}
