@@ -548,6 +548,10 @@ const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
         "names the system calls of inotify",
     ),
     (
+        "sim/wire/src/statement/commands.rs",
+        "names the commands of Redis",
+    ),
+    (
         "sim/supervisor/src/linux/debugger/stepping.rs",
         "uses gdbstub's `WatchKind`",
     ),

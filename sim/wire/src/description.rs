@@ -1,15 +1,15 @@
 //! Collects the text for the messages of a decoded protocol, within a limit on its length.
 
-use crate::statement::{CallResult, Statement};
+use crate::statement::{Response, Role, Statement};
 
 /// The maximum length of a description, and of one value in it, in bytes.
 pub(crate) const TEXT_MAX: usize = 2_000;
 
-/// The statements or the results that one write completes.
+/// The statements or the responses that one write completes.
 #[derive(Default)]
 pub(crate) struct Decoded {
     pub(crate) statements: Vec<Statement>,
-    pub(crate) results: Vec<CallResult>,
+    pub(crate) responses: Vec<Response>,
 }
 
 /// The messages that one write completes.
@@ -36,9 +36,13 @@ impl Description {
         }
     }
 
-    pub(crate) fn add_result(&mut self, result: CallResult) {
+    pub(crate) fn add_role(&mut self, role: Role) {
+        self.add_statements(|| vec![Statement::new(role)]);
+    }
+
+    pub(crate) fn add_response(&mut self, response: impl FnOnce() -> Response) {
         if let Some(decoded) = &mut self.decoded {
-            decoded.results.push(result);
+            decoded.responses.push(response());
         }
     }
 

@@ -6,6 +6,7 @@ mod tests;
 
 use crate::{
     ConnectionEnd::{self, Client, Server},
+    compression::{self, BODY_MAX, Undecodable},
     framing::{
         Step,
         http1::{Parser, Part},
@@ -14,9 +15,6 @@ use crate::{
 };
 use squall_history::{SimTime, Status};
 use std::collections::BTreeMap;
-
-/// The most bytes of a body. An exchange with a longer one is left out.
-const BODY_MAX: usize = 1 << 20;
 
 const TOO_LARGE: &str = "its request or its response exceeds 1 MiB";
 const UNFINISHED: &str = "it is a stream, or had no whole response";
@@ -28,8 +26,10 @@ pub struct HttpMessage {
     pub line: String,
     /// The headers, with their names in lower case.
     pub headers: Vec<(String, String)>,
-    /// The body. A gRPC message is in JSON, with keys such as `f1` for its fields.
+    /// The body, decompressed. A gRPC message is in JSON, with keys such as `f1` for its fields.
     pub body: Vec<u8>,
+    /// True if the body has not been decompressed, and must not be compressed when it is sent.
+    pub is_verbatim: bool,
 }
 
 impl HttpMessage {
@@ -37,6 +37,25 @@ impl HttpMessage {
     pub fn header(&self, name: &str) -> Option<&str> {
         let found = self.headers.iter().find(|it| it.0 == name);
         found.map(|it| it.1.as_str())
+    }
+
+    /// Returns the codings that the headers with this name list, in the order of their application.
+    fn codings(&self, name: &str) -> String {
+        let named = self.headers.iter().filter(|(own, _)| own == name);
+        Vec::from_iter(named.map(|(_, value)| value.as_str())).join(",")
+    }
+
+    /// Decompresses the body. One that is damaged or in an unknown coding stays as it is, and so does
+    /// a request's unless it is text, because a plan could not show that it is to be compressed again.
+    pub(crate) fn decompress(&mut self, by: ConnectionEnd) -> Result<(), Undecodable> {
+        self.body = compression::decode(&self.codings("transfer-encoding"), &self.body)?;
+        let codings = self.codings("content-encoding");
+        self.is_verbatim = compression::compresses(&codings);
+        let plain = compression::decode(&codings, &self.body)?;
+        if by == Server || str::from_utf8(&plain).is_ok() {
+            (self.body, self.is_verbatim) = (plain, false);
+        }
+        Ok(())
     }
 
     fn is_grpc(&self) -> bool {
@@ -54,10 +73,14 @@ impl HttpMessage {
         for (name, value) in &self.headers {
             head += &format!("{name}: {value}\r\n");
         }
-        if !self.body.is_empty() || !self.line.starts_with("GET ") {
-            head += &format!("content-length: {}\r\n", self.body.len());
+        let compressed = (!self.is_verbatim)
+            .then(|| compression::encode(&self.codings("content-encoding"), &self.body))
+            .flatten();
+        let body = compressed.as_ref().unwrap_or(&self.body);
+        if !body.is_empty() || !self.line.starts_with("GET ") {
+            head += &format!("content-length: {}\r\n", body.len());
         }
-        Some([head.as_bytes(), b"\r\n", &self.body].concat())
+        Some([head.as_bytes(), b"\r\n", body].concat())
     }
 }
 
@@ -159,6 +182,13 @@ impl Exchanges {
             last.status = Some(Status(server.status));
         }
         for exchange in self.all.values_mut() {
+            let results = [
+                exchange.request.decompress(Client),
+                exchange.response.decompress(Server),
+            ];
+            if results.contains(&Err(Undecodable::TooLarge)) {
+                exchange.obstacle = Some(TOO_LARGE);
+            }
             exchange.obstacle = exchange
                 .obstacle
                 .or(exchange.status.is_none().then_some(UNFINISHED));
@@ -187,9 +217,11 @@ impl Sender {
     }
 }
 
-fn headers_of(head: &[u8]) -> Vec<(String, String)> {
-    let head = String::from_utf8_lossy(head);
-    let fields = head.lines().skip(1).filter_map(|it| it.split_once(':'));
+/// Returns the headers of the HTTP/1 message at the start of `bytes`, with their names in lower case.
+pub(crate) fn headers_of(bytes: &[u8]) -> Vec<(String, String)> {
+    let text = String::from_utf8_lossy(bytes);
+    let lines = text.lines().skip(1).take_while(|line| !line.is_empty());
+    let fields = lines.filter_map(|line| line.split_once(':'));
     Vec::from_iter(fields.map(|(name, value)| (name.to_lowercase(), value.trim().to_string())))
 }
 

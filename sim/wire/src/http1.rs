@@ -1,7 +1,8 @@
 //! Parses an HTTP/1 request or response from the bytes of a single socket write.
 
 use crate::{
-    ConnectionEnd,
+    ConnectionEnd, HttpMessage,
+    exchanges::headers_of,
     framing::{
         Step,
         http1::{Parser, Part},
@@ -9,8 +10,8 @@ use crate::{
 };
 
 /// Parses an HTTP/1 message. Returns a summary of its first line, such as `GET /path` or `200 OK`,
-/// and as much of the body as `bytes` contains. Returns `None` if the first line or the headers are
-/// incomplete or invalid.
+/// and as much of the body as `bytes` contains, decompressed if it is whole. Returns `None` if the
+/// first line or the headers are incomplete or invalid.
 pub(crate) fn parse(bytes: &[u8]) -> Option<(String, Vec<u8>)> {
     let mut parser = Parser::new(if bytes.starts_with(b"HTTP/1") {
         ConnectionEnd::Server
@@ -20,16 +21,23 @@ pub(crate) fn parse(bytes: &[u8]) -> Option<(String, Vec<u8>)> {
     let Step::Next(_, Part::Head { line, body, .. }) = parser.parse(bytes) else {
         return None;
     };
-    let mut rest = &bytes[body..];
+    let (head, mut rest) = bytes.split_at(body);
+    let mut message = HttpMessage {
+        headers: headers_of(head),
+        ..HttpMessage::default()
+    };
     if !parser.is_incomplete() || parser.ends_at_close() {
-        return Some((line, rest.to_vec()));
+        message.body = rest.to_vec();
+    } else {
+        while let Step::Next(len, Part::Chunk(chunk)) = parser.parse(rest) {
+            let content = &rest[chunk.start..chunk.end.min(rest.len())];
+            message.body.extend(content);
+            rest = rest.get(len..).unwrap_or_default();
+        }
     }
-    let mut body = Vec::new();
-    while let Step::Next(len, Part::Chunk(chunk)) = parser.parse(rest) {
-        body.extend(&rest[chunk.start..chunk.end.min(rest.len())]);
-        rest = rest.get(len..).unwrap_or_default();
-    }
-    Some((line, body))
+    // A body that cannot be decompressed is shown as it is.
+    _ = message.decompress(ConnectionEnd::Server);
+    Some((line, message.body))
 }
 
 /// Parses a later part of a chunked body, as in a streamed response. Returns the content of each

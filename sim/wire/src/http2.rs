@@ -2,6 +2,7 @@
 //! frames into request and response messages.
 
 use crate::{
+    compression,
     framing::http2::{DATA, Frame, GRPC_PREFIX_LEN, HEADERS, PREFACE, RST_STREAM, grpc_len},
     hpack::{HeaderDecoder, Headers},
     message::{ConnectionEnd, MessageKind},
@@ -14,6 +15,8 @@ use std::{collections::BTreeMap, sync::Arc};
 struct Call {
     path: Arc<str>,
     is_grpc: bool,
+    /// For each end, the coding of its compressed messages.
+    codings: [Option<String>; 2],
     bodies: [Vec<u8>; 2],
     has_response: bool,
 }
@@ -135,6 +138,7 @@ impl Calls {
         headers: &Headers,
     ) -> Option<(Arc<str>, MessageKind)> {
         let header = |name: &str| headers.get(name).map(String::as_str);
+        let coding = header("grpc-encoding").map(str::to_string);
         if by == ConnectionEnd::Client {
             let path: Arc<str> = header(":path").unwrap_or_default().into();
             let is_grpc =
@@ -144,6 +148,7 @@ impl Calls {
                 Call {
                     path: path.clone(),
                     is_grpc,
+                    codings: [coding, None],
                     ..Default::default()
                 },
             );
@@ -155,6 +160,7 @@ impl Calls {
             });
         }
         let call = self.0.get_mut(&number)?;
+        call.codings[by as usize] = coding;
         let path = call.path.clone();
         let status = header("grpc-status").and_then(|status| status.parse().ok());
         let decoded = match status {
@@ -184,10 +190,11 @@ impl Call {
         let (compressed, end) = (*body.first()?, grpc_len(body)?);
         let message = body.get(GRPC_PREFIX_LEN..end)?.to_vec();
         body.drain(..end);
-        Some(if compressed == 0 {
-            MessageKind::Message(message)
-        } else {
-            MessageKind::Compressed(message.len())
-        })
+        if compressed == 0 {
+            return Some(MessageKind::Message(message));
+        }
+        let coding = self.codings[side].as_ref();
+        let plain = coding.and_then(|coding| compression::decode(coding, &message).ok());
+        Some(plain.map_or(MessageKind::Compressed(message.len()), MessageKind::Message))
     }
 }

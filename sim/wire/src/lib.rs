@@ -8,6 +8,7 @@
 //! * [`ConnectionDecoder`] decodes one connection into [`Message`]s.
 //! * [`TraceEvent`] is a trace event for display. A [`Schema`] gives it field names, and [`link_causes`] finds
 //!   its cause.
+//! * [`CallDecoder`] finds the changes that a service's calls make, and those that do not last.
 //! * [`PacketCapture`] writes a pcapng capture.
 //!
 //! # Example
@@ -30,10 +31,10 @@
 mod calls;
 mod capture;
 mod cause;
+mod compression;
 mod connection;
 mod description;
 mod exchanges;
-mod footprint;
 mod framing;
 mod hpack;
 mod http1;
@@ -49,19 +50,20 @@ mod schema;
 mod statement;
 mod trace_event;
 mod traffic;
+mod transactions;
 
-pub use calls::{CallDecoder, CallEffect};
+pub use calls::{CallDecoder, DecodedCall};
 pub use capture::PacketCapture;
 pub use cause::{causal_chain, link_causes};
 pub use connection::ConnectionDecoder;
 pub use exchanges::{Exchange, Exchanges, HttpMessage};
-pub use footprint::{Footprint, Store};
 pub use hpack::HeaderDecoder;
 pub use message::{ConnectionEnd, Message, MessageKind};
 pub use protobuf::format_protobuf;
 pub use proxy::{Diversion, Fate, Forwarded, Proxy, Treatment};
 pub use replies::{Framing, Reply, Sent};
 pub use schema::Schema;
-pub use statement::CallResult;
+pub use statement::{Change, Outcome, Store};
 pub use trace_event::{Destination, TraceEvent};
 pub use traffic::{Traffic, Turn, TurnKind, connection_events};
+pub use transactions::{CallEffect, StatementId};

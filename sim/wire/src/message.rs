@@ -27,7 +27,7 @@ impl ConnectionEnd {
 pub enum MessageKind {
     /// The payload of a request or response, without gRPC's length prefix.
     Message(Vec<u8>),
-    /// A compressed gRPC message of this many bytes.
+    /// A gRPC message of this many bytes that cannot be decompressed.
     Compressed(usize),
     /// The gRPC status code and status message with which a call finished.
     Status(u32, String),

@@ -3,21 +3,33 @@
 use crate::{
     ConnectionEnd,
     description::{Description, show_value, whole_value},
-    statement::{CallResult, Statement, split_sql},
+    statement::{Response, Role, Statement, sql::Session},
 };
 use bytes::BytesMut;
 use pgwire::messages::{
     DecodeContext, PgWireBackendMessage as Backend, PgWireFrontendMessage as Frontend,
     ProtocolVersion, SslNegotiationMetaMessage as Negotiation,
-    response::{GssEncResponse, SslResponse},
+    extendedquery::Bind,
+    response::{GssEncResponse, SslResponse, TransactionStatus},
 };
 use std::collections::BTreeMap;
+
+struct Portal {
+    /// The text of its statement, if that is known.
+    sql: Option<String>,
+    bind: Bind,
+}
 
 /// The state of one connection.
 pub(crate) struct Postgres {
     context: DecodeContext,
     /// The text of each prepared statement, by name.
     statements: BTreeMap<Option<String>, String>,
+    /// The statements that have their parameters and have not begun to run, by the name of their portal.
+    portals: BTreeMap<Option<String>, Portal>,
+    session: Session,
+    /// True if the last statement was a prepared one.
+    is_extended: bool,
     /// True once the rest of the connection is encrypted.
     is_encrypted: bool,
 }
@@ -27,6 +39,9 @@ impl Postgres {
         Postgres {
             context: DecodeContext::new(ProtocolVersion::PROTOCOL3_0),
             statements: BTreeMap::new(),
+            portals: BTreeMap::new(),
+            session: Session::default(),
+            is_extended: false,
             is_encrypted: false,
         }
     }
@@ -68,11 +83,14 @@ impl Postgres {
                 }
                 let user = startup.parameters.get("user").map_or("", String::as_str);
                 out.push_routine(&format!("logs in as {}", show_value(user.as_bytes())));
+                out.add_role(Role::Sync);
             }
             Frontend::PasswordMessageFamily(_) => out.push_routine("password"),
             Frontend::CancelRequest(_) => out.push("cancels a query"),
             Frontend::Query(query) => {
-                out.add_statements(|| split_sql(&query.query, ""));
+                self.is_extended = false;
+                out.add_statements(|| self.classify(&query.query, ""));
+                out.add_role(Role::Sync);
                 push_statement(&query.query, "", out);
             }
             Frontend::Parse(parse) => {
@@ -80,27 +98,58 @@ impl Postgres {
                 self.statements.insert(parse.name, parse.query);
             }
             Frontend::Bind(bind) => {
-                let parameters = || bind.parameters.iter().map(|it| it.as_deref());
-                let values = list(parameters(), show_value);
-                let values = if bind.parameters.is_empty() {
-                    String::new()
-                } else {
-                    format!(" with {values}")
-                };
-                let statement = self.statements.get(&bind.statement_name);
-                out.add_statements(|| match statement {
-                    Some(sql) => split_sql(sql, &format!(" {}", list(parameters(), whole_value))),
-                    None => vec![Statement::Other("statement")],
-                });
-                push_statement(statement.map_or("?", String::as_str), &values, out);
+                out.push_routine("continue");
+                let sql = self.statements.get(&bind.statement_name).cloned();
+                self.portals
+                    .insert(bind.portal_name.clone(), Portal { sql, bind });
+            }
+            Frontend::Execute(execute) => self.execute(&execute.name, out),
+            Frontend::Sync(_) => {
+                out.add_role(Role::Sync);
+                out.push_routine("continue");
             }
             Frontend::CopyData(copy) => {
-                out.add_statements(|| vec![Statement::Other("copy")]);
+                out.add_role(Role::Data);
                 out.push(&format!("copy {}", show_value(&copy.data)));
+            }
+            // The server has ignored any `Sync` since the start of the copy.
+            Frontend::CopyDone(_) | Frontend::CopyFail(_) if self.is_extended => {
+                out.add_role(Role::Unpaired);
+                out.push_routine("continue");
             }
             Frontend::Terminate(_) => out.push_routine("logs out"),
             _ => out.push_routine("continue"),
         }
+    }
+
+    /// Returns the statements in `sql`. A text without any still gets a response.
+    fn classify(&mut self, sql: &str, parameters: &str) -> Vec<Statement> {
+        let mut all = self.session.classify(sql, parameters);
+        all.extend(all.is_empty().then(|| Statement::new(Role::Routine)));
+        all
+    }
+
+    fn execute(&mut self, portal: &Option<String>, out: &mut Description) {
+        self.is_extended = true;
+        let Some(Portal { sql, bind }) = self.portals.remove(portal) else {
+            // This fetches more rows.
+            out.add_role(Role::Routine);
+            return out.push_routine("continue");
+        };
+        let parameters = || bind.parameters.iter().map(|value| value.as_deref());
+        out.add_statements(|| {
+            let values = format!(" {}", list(parameters(), whole_value));
+            let all = sql.as_ref().map(|sql| self.classify(sql, &values));
+            // The semicolons of one statement are in the body of a function or a rule.
+            all.filter(|all| all.len() == 1)
+                .unwrap_or_else(|| vec![Statement::unknown("statement")])
+        });
+        let values = if bind.parameters.is_empty() {
+            String::new()
+        } else {
+            format!(" with {}", list(parameters(), show_value))
+        };
+        push_statement(sql.as_deref().unwrap_or("?"), &values, out);
     }
 
     fn response(&mut self, message: Backend, out: &mut Description) {
@@ -110,12 +159,27 @@ impl Postgres {
             Backend::DataRow(row) => out.push(&list(columns(&row.data), show_value)),
             Backend::CommandComplete(done) => {
                 out.push(&done.tag);
-                out.add_result(CallResult::Tag(done.tag));
+                let is_empty = done.tag.ends_with(" 0") || done.tag == "ROLLBACK";
+                out.add_response(|| Response::Provisional { is_empty });
+            }
+            Backend::EmptyQueryResponse(_) | Backend::PortalSuspended(_) => {
+                out.push_routine("ok");
+                out.add_response(|| Response::Provisional { is_empty: false });
+            }
+            Backend::ReadyForQuery(ready) => {
+                out.push_routine("ok");
+                let is_in_transaction = ready.status != TransactionStatus::Idle;
+                out.add_response(|| Response::Ready { is_in_transaction });
             }
             Backend::ErrorResponse(error) => {
                 out.push(&diagnostic(&error.fields));
-                let code = error.fields.into_iter().find(|it| it.0 == b'C');
-                out.add_result(CallResult::Error(code.unwrap_or_default().1));
+                out.add_response(|| {
+                    if error.fields.iter().any(leaves_outcome_open) {
+                        Response::Unknown
+                    } else {
+                        Response::Aborted
+                    }
+                });
             }
             Backend::NoticeResponse(notice) => out.push(&diagnostic(&notice.fields)),
             Backend::NotificationResponse(it) => {
@@ -132,6 +196,16 @@ impl Postgres {
         self.context.awaiting_backend_gss_response = false;
         self.is_encrypted = is_accepted;
         out.push_routine(if is_accepted { "yes" } else { "no" });
+    }
+}
+
+/// Returns whether an error with this field can follow a successful commit: the end of the session,
+/// a pooler's lost connection, or `statement_completion_unknown`.
+fn leaves_outcome_open((kind, text): &(u8, String)) -> bool {
+    match kind {
+        b'S' | b'V' => text == "FATAL" || text == "PANIC",
+        b'C' => text.starts_with("080") || text == "40003",
+        _ => false,
     }
 }
 

@@ -4,7 +4,7 @@
 use crate::{
     ConnectionEnd,
     description::{Description, show_value, whole_value},
-    statement::Statement,
+    statement::{Response, Statement, commands},
 };
 use bytes::{Buf as _, BytesMut};
 use redis_protocol::{
@@ -17,8 +17,8 @@ use squall_collections::DynSort;
 /// more could overflow the stack.
 const COLLECTIONS_MAX: usize = 100;
 
-/// The commands that only set up a connection or frame other commands.
-const ROUTINE: [&str; 7] = ["AUTH", "CLIENT", "EXEC", "HELLO", "MULTI", "PING", "SELECT"];
+/// The commands that a description leaves out if there are others.
+const OMITTED: [&str; 7] = ["AUTH", "CLIENT", "EXEC", "HELLO", "MULTI", "PING", "SELECT"];
 
 /// Moves the whole messages in `buffer` to `out`. Returns `None` if the bytes are malformed.
 pub(crate) fn describe(
@@ -28,34 +28,39 @@ pub(crate) fn describe(
 ) -> Option<()> {
     while !buffer.is_empty() {
         let bytes = shallow_prefix(buffer);
-        let mut statement = Statement::Other("command");
+        let is_command = by == ConnectionEnd::Client;
         let parsed = match resp2::decode::decode_range(bytes) {
             Ok(frame) => frame.map(|(frame, length)| {
-                if let (Frame2::Array(items), Some(_)) = (&frame, &out.decoded) {
-                    statement = Statement::Command(Vec::from_iter(
-                        items.iter().map(|it| argument(it, bytes)),
-                    ));
+                if is_command {
+                    out.add_statements(|| vec![statement(&frame, bytes)]);
+                } else {
+                    out.add_response(|| response2(&frame, bytes));
                 }
                 (show2(&frame, bytes), length)
             }),
-            Err(_) => (resp3::decode::complete::decode_range(bytes).ok()?)
-                .map(|(frame, length)| (show3(&frame, bytes), length)),
+            Err(_) => {
+                (resp3::decode::complete::decode_range(bytes).ok()?).map(|(frame, length)| {
+                    if is_command {
+                        out.add_statements(|| vec![Statement::unknown("command")]);
+                    } else if !matches!(frame, Frame3::Push { .. }) {
+                        out.add_response(|| response3(&frame, bytes));
+                    }
+                    (show3(&frame, bytes), length)
+                })
+            }
         };
         let Some((text, length)) = parsed else {
             return (bytes.len() == buffer.len()).then_some(());
         };
         let command = text.strip_prefix('[').and_then(|it| it.strip_suffix(']'));
-        match command.filter(|_| by == ConnectionEnd::Client) {
+        match command.filter(|_| is_command) {
             Some(command) => {
                 let name = command.split(' ').next().unwrap_or_default();
-                match ROUTINE.iter().find(|it| it.eq_ignore_ascii_case(name)) {
+                match OMITTED.iter().find(|it| it.eq_ignore_ascii_case(name)) {
                     // The arguments may include a password.
                     Some(name @ &("AUTH" | "HELLO")) => out.push_routine(name),
                     Some(_) => out.push_routine(command),
-                    None => {
-                        out.add_statements(|| vec![statement]);
-                        out.push(command);
-                    }
+                    None => out.push(command),
                 }
             }
             None if text == "QUEUED" => out.push_routine(&text),
@@ -97,11 +102,41 @@ fn unordered(items: impl Iterator<Item = String>) -> String {
     format!("{{{}}}", items.join(", "))
 }
 
-fn argument(frame: &Frame2, bytes: &[u8]) -> String {
-    match frame {
+fn statement(frame: &Frame2, bytes: &[u8]) -> Statement {
+    let Frame2::Array(items) = frame else {
+        return Statement::unknown("command");
+    };
+    let argument = |item: &Frame2| match item {
         Frame2::BulkString(data) => whole_value(part(*data, bytes)),
         other => show2(other, bytes),
-    }
+    };
+    commands::classify(&Vec::from_iter(items.iter().map(argument)))
+}
+
+fn response2(frame: &Frame2, bytes: &[u8]) -> Response {
+    let parts = match frame {
+        Frame2::Error(_) => return Response::Rejected,
+        Frame2::SimpleString(data) if part(*data, bytes) == b"QUEUED" => {
+            return Response::Provisional { is_empty: false };
+        }
+        Frame2::Array(items) => items.iter().map(|item| response2(item, bytes)).collect(),
+        _ => vec![],
+    };
+    let is_empty = matches!(frame, Frame2::Null | Frame2::Integer(0));
+    Response::Final { is_empty, parts }
+}
+
+fn response3(frame: &Frame3, bytes: &[u8]) -> Response {
+    let parts = match frame {
+        Frame3::SimpleError { .. } | Frame3::BlobError { .. } => return Response::Rejected,
+        Frame3::SimpleString { data, .. } if part(*data, bytes) == b"QUEUED" => {
+            return Response::Provisional { is_empty: false };
+        }
+        Frame3::Array { data, .. } => data.iter().map(|item| response3(item, bytes)).collect(),
+        _ => vec![],
+    };
+    let is_empty = matches!(frame, Frame3::Null | Frame3::Number { data: 0, .. });
+    Response::Final { is_empty, parts }
 }
 
 fn show2(frame: &Frame2, bytes: &[u8]) -> String {

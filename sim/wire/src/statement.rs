@@ -1,139 +1,181 @@
-//! The statements and the results of a dependency's protocol as fields, on which verdicts can rest.
+//! The one classification of what a client sends to a dependency, and of the responses.
+//!
+//! Each statement of a message is classified on its own, and whatever is not known to read may
+//! write. The module `transactions` then finds which changes have lasted.
 
-/// A statement that a client sends to a database. Nothing in it is abbreviated.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Statement {
-    Sql(Sql),
-    /// The name and the arguments of a command of Redis.
-    Command(Vec<String>),
-    /// Data or a request whose effect is unknown, by its kind.
-    Other(&'static str),
-}
-
-/// One statement in SQL.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Sql {
-    /// Its text without comments, followed by the values of its parameters.
-    pub(crate) whole: String,
-    /// Its text in lower case, without comments, and with `''` for each string.
-    pub(crate) code: String,
-}
-
-/// The end of a call to a dependency.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum CallResult {
-    /// The tag of a completed statement, such as `UPDATE 1`.
-    Tag(String),
-    /// The SQLSTATE of a failed statement.
-    Error(String),
-    /// The status of an HTTP response.
-    Status(u16),
-}
-
-impl CallResult {
-    /// Returns whether this is the result of a statement that has changed no row.
-    pub fn is_empty(&self) -> bool {
-        ["UPDATE 0", "DELETE 0", "INSERT 0 0"]
-            .iter()
-            .any(|tag| self.has_tag(tag))
-    }
-
-    /// Returns whether this is the result of a statement that has completed with `tag`.
-    pub fn has_tag(&self, tag: &str) -> bool {
-        matches!(self, CallResult::Tag(own) if own == tag)
-    }
-}
-
-/// Returns the length of the string at the start of `text`, if there is one. `previous` precedes it.
-fn string_len(text: &str, previous: Option<char>) -> Option<usize> {
-    if let Some(rest) = text.strip_prefix('\'') {
-        let (has_escapes, mut is_escaped) = (matches!(previous, Some('e' | 'E')), false);
-        let is_end = |it: char| {
-            let was_escaped = is_escaped;
-            is_escaped = has_escapes && it == '\\' && !was_escaped;
-            it == '\'' && !was_escaped
-        };
-        return Some(rest.find(is_end).map_or(text.len(), |end| end + 2));
-    }
-    let rest = text
-        .strip_prefix('$')
-        .filter(|_| !previous.is_some_and(char::is_alphanumeric))?;
-    let tag_len = rest.find(|it: char| !it.is_alphabetic() && it != '_')?;
-    let quote = rest[tag_len..]
-        .starts_with('$')
-        .then(|| &text[..tag_len + 2])?;
-    let end = text[quote.len()..].find(quote);
-    Some(end.map_or(text.len(), |end| end + 2 * quote.len()))
-}
-
-/// Returns the length of the comment or the space at the start of `text`, if there is one.
-fn space_len(text: &str) -> Option<usize> {
-    let end_of = |mark: &str| {
-        text[2..]
-            .find(mark)
-            .map_or(text.len(), |at| at + 2 + mark.len())
-    };
-    match text.chars().next()? {
-        '-' if text.starts_with("--") => Some(end_of("\n")),
-        '/' if text.starts_with("/*") => Some(end_of("*/")),
-        first => first.is_whitespace().then(|| first.len_utf8()),
-    }
-}
-
-/// Returns the statements in `text`. Each has the values of `parameters`.
-pub(crate) fn split_sql(mut text: &str, parameters: &str) -> Vec<Statement> {
-    let (mut all, mut whole, mut code) = (Vec::new(), String::new(), String::new());
-    loop {
-        let len = if let Some(len) = space_len(text) {
-            for part in [&mut whole, &mut code]
-                .into_iter()
-                .filter(|it| !it.ends_with(' '))
-            {
-                part.push(' ');
-            }
-            len
-        } else if let Some(len) = string_len(text, whole.chars().next_back()) {
-            (whole, code) = (whole + &text[..len], code + "''");
-            len
-        } else if let Some(first) = text.chars().next().filter(|it| *it != ';') {
-            let name_len = || text[1..].find('"').map_or(text.len(), |end| end + 2);
-            let len = if first == '"' {
-                name_len()
-            } else {
-                first.len_utf8()
-            };
-            whole += &text[..len];
-            code.extend(text[..len].chars().map(|it| it.to_ascii_lowercase()));
-            len
-        } else {
-            all.extend((!code.trim().is_empty()).then(|| {
-                Statement::Sql(Sql {
-                    whole: format!("{}{parameters}", whole.trim()),
-                    code: code.trim().to_string(),
-                })
-            }));
-            if text.is_empty() {
-                return all;
-            }
-            (whole, code) = Default::default();
-            1
-        };
-        text = &text[len..];
-    }
-}
-
+pub(crate) mod commands;
+pub(crate) mod services;
+pub(crate) mod sql;
 #[cfg(test)]
-mod tests {
-    use super::*;
+mod tests;
 
-    #[test]
-    fn values_and_comments_neither_end_a_statement_nor_count_as_its_code() {
-        let text = "-- name: A; B\nINSERT INTO \"a;b\" VALUES ('x; DELETE', E'\\'; y', $q$;$q$, $1) /* ; */;\n  Commit;";
-        let codes = split_sql(text, "").into_iter().map(|it| match it {
-            Statement::Sql(sql) => sql.code,
-            other => panic!("{other:?}"),
-        });
-        let expected = ["insert into \"a;b\" values ('', e'', '', $1)", "commit"];
-        assert_eq!(Vec::from_iter(codes), expected);
+use std::ops::RangeInclusive;
+
+/// The lengths of a current time in milliseconds or microseconds.
+const TIME_DIGITS: RangeInclusive<usize> = 13..=16;
+
+/// The number of characters by which a statement is known.
+pub(crate) const START_MAX: usize = 40;
+
+/// The change of a call that may store data.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Store {
+    /// The call's first words, such as `insert into refunds`, which are the same in every run.
+    pub kind: String,
+    /// Its text, if repeating that changes nothing more.
+    pub assignment: Option<String>,
+    /// False if it may also be a read, or have no lasting effect.
+    pub is_certain: bool,
+}
+
+impl Store {
+    /// Returns the text of an assignment without the values that look like times. A difference in
+    /// those may be harmless, or may be a second extension of a deadline or a large amount.
+    pub fn assignment_without_times(&self) -> Option<String> {
+        let is_time = |value: &str| {
+            let value = value.trim_matches([':', '{', '}']);
+            let digits = value.bytes().take_while(u8::is_ascii_digit).count();
+            let is_clock = [4, 2].contains(&digits) && value.matches(':').count() >= 2;
+            is_clock || (digits == value.len() && TIME_DIGITS.contains(&digits))
+        };
+        let text = self.assignment.as_ref()?;
+        let parts = text.split([' ', ',', '(', ')', '\'', '"', '=']);
+        Some(Vec::from_iter(parts.filter(|part| !part.is_empty() && !is_time(part))).join(" "))
     }
+}
+
+/// The largest change that a statement can make.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Change {
+    /// It only removes data.
+    Removal,
+    /// It may store data.
+    Store(Store),
+}
+
+impl Change {
+    /// Returns the change of a call whose effect is unknown.
+    pub fn doubtful(kind: &str) -> Change {
+        Change::Store(Store {
+            kind: kind.to_string(),
+            assignment: None,
+            is_certain: false,
+        })
+    }
+
+    fn certain(kind: String, assignment: Option<String>) -> Change {
+        Change::Store(Store {
+            kind,
+            assignment,
+            is_certain: true,
+        })
+    }
+}
+
+/// The fate of a change that has not simply taken effect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Outcome {
+    /// It has changed nothing, or has been undone.
+    Void,
+    /// It may or may not have lasted.
+    Doubtful,
+}
+
+/// The part that a statement plays on its connection.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Role {
+    /// It only sets up the connection or a transaction.
+    Routine,
+    Read,
+    Write,
+    /// More data for the previous write. It gets no response.
+    Data,
+    Begin,
+    /// The end of a transaction. With `chains`, the next one begins at once.
+    End {
+        commits: bool,
+        chains: bool,
+    },
+    Savepoint(String),
+    Release(String),
+    RollbackTo(String),
+    /// The end of the statements that fail together, whose response is [`Response::Ready`].
+    Sync,
+    /// After this, responses no longer correspond to statements.
+    Unpaired,
+}
+
+/// A statement in SQL, a command of Redis, or a request to another service.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Statement {
+    pub(crate) role: Role,
+    /// A read has one if only its name suggests that it reads, or if it mostly waits.
+    pub(crate) change: Option<Change>,
+    /// The meaning of an empty result for the change. `None` if that is a value like any other.
+    pub(crate) if_empty: Option<Outcome>,
+    /// The meaning of an error. A script or a procedure keeps what it has done until then.
+    pub(crate) if_failed: Outcome,
+    /// The first [`START_MAX`] characters of its text.
+    pub(crate) start: String,
+}
+
+impl Statement {
+    pub(crate) fn new(role: Role) -> Statement {
+        Statement {
+            role,
+            change: None,
+            if_empty: None,
+            if_failed: Outcome::Void,
+            start: String::new(),
+        }
+    }
+
+    fn write(change: Change, if_empty: Option<Outcome>) -> Statement {
+        Statement {
+            change: Some(change),
+            if_empty,
+            ..Statement::new(Role::Write)
+        }
+    }
+
+    /// Returns a statement that may do anything, even if it fails.
+    pub(crate) fn unknown(kind: &str) -> Statement {
+        Statement {
+            if_failed: Outcome::Doubtful,
+            ..Statement::write(Change::doubtful(kind), None)
+        }
+        .with_text(kind)
+    }
+
+    fn with_text(self, text: &str) -> Statement {
+        let start = text.chars().take(START_MAX).collect();
+        Statement { start, ..self }
+    }
+}
+
+/// The response to the oldest statement that has none. An empty one has no row, or is nil or 0.
+/// For a commit, it means that the transaction was rolled back.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Response {
+    /// The statement has succeeded or is queued, and lasts only if its transaction does.
+    Provisional { is_empty: bool },
+    /// The statement has taken effect. `parts` are the items of a list, which for a commit are the
+    /// responses to the queued statements.
+    Final {
+        is_empty: bool,
+        parts: Vec<Response>,
+    },
+    /// The statement has failed, without an effect on others.
+    Rejected,
+    /// The statement has failed with its transaction, and the rest up to [`Role::Sync`] is skipped.
+    Aborted,
+    /// The server has reached [`Role::Sync`].
+    Ready { is_in_transaction: bool },
+    /// The outcome of all open statements is unknown.
+    Unknown,
+}
+
+/// Returns whether `word` is one of `words`, which are separated by spaces.
+fn lists(words: &str, word: &str) -> bool {
+    words.split(' ').any(|listed| listed == word)
 }

@@ -1,6 +1,6 @@
 //! Collects the tests' requests, with the calls that each causes.
 
-use super::encodings::{body_text, decoded_credentials};
+use super::encodings::decoded_credentials;
 use squall_history::{NodeId, OWN_SERVER, SimTime, Status};
 use squall_input::secrets::Secrets;
 use squall_machine::RelayedWrite;
@@ -79,12 +79,9 @@ fn recorded(turn: usize, to: Recipient, exchange: Exchange, secrets: &Secrets) -
     } = exchange;
     let headers = request.headers.into_iter();
     let headers = headers.filter(|it| !DROPPED.contains(&&*it.0));
-    let (body, is_binary) = match String::from_utf8(request.body) {
-        Ok(text) => (text, false),
-        Err(error) => (
-            error.as_bytes().iter().copied().map(char::from).collect(),
-            true,
-        ),
+    let (body, is_binary) = match str::from_utf8(&request.body) {
+        Ok(text) if !request.is_verbatim => (text.to_string(), false),
+        _ => (request.body.iter().copied().map(char::from).collect(), true),
     };
     let request = Recorded {
         to,
@@ -95,7 +92,7 @@ fn recorded(turn: usize, to: Recipient, exchange: Exchange, secrets: &Secrets) -
         is_binary,
         background: 0,
         status: exchange.status.unwrap_or(Status::UNANSWERED),
-        response: body_text(&response),
+        response: String::from_utf8_lossy(&response.body).into_owned(),
         response_headers: response.headers,
         start: exchange.start.since(SimTime(0)),
         end: exchange.end.since(SimTime(0)),

@@ -1,10 +1,6 @@
 //! Sends one request of a plan on a new connection, from the host of the commands.
 
-use super::{
-    encodings::{body_text, encoded_credentials},
-    takeover::OwnServer,
-    tap::CallTap,
-};
+use super::{encodings::encoded_credentials, takeover::OwnServer, tap::CallTap};
 use crate::context::RunContext;
 use squall_env::Net;
 use squall_history::{Answer, SimTime, Status};
@@ -86,6 +82,7 @@ impl Sender<'_> {
             } else {
                 revealed(&step.body.0).into_bytes()
             },
+            is_verbatim: step.binary,
         };
         let (status, mut response) = tokio::select! {
             biased;
@@ -95,7 +92,9 @@ impl Sender<'_> {
             },
             () = machine.sleep_until(deadline) => (Status::UNANSWERED, HttpMessage::default()),
         };
-        let body = self.secrets.to_variables(&body_text(&response));
+        let body = self
+            .secrets
+            .to_variables(&String::from_utf8_lossy(&response.body));
         for (_, value) in &mut response.headers {
             *value = self.secrets.to_variables(value);
         }

@@ -8,7 +8,7 @@
 
 use super::{
     abridge::{abridged, shortened},
-    changes::Changes,
+    changes::{Changes, Origin},
     gate::{FAULT, Gate, Sent, Stage},
     recorder::{RequestRecorder, SentRequests},
     story::{Story, file_text},
@@ -21,9 +21,9 @@ use squall_input::secrets::Secrets;
 use squall_machine::{HostId, Interceptor, Machine, RelayedWrite};
 use squall_scenario::requests::{Call, CallKind, Interruption, Recording, Resend};
 use squall_wire::{
-    CallDecoder, CallEffect,
+    CallDecoder, CallEffect, Change,
     ConnectionEnd::{Client, Server},
-    Fate, Footprint, Treatment,
+    Fate, Treatment,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -302,14 +302,17 @@ impl CallTap {
         if !state.servers.contains(&node) {
             return false;
         }
-        let (kind, footprint) = match call {
-            FileCall::Sync => (CallKind::Sync, Footprint::default()),
-            FileCall::Remove => (CallKind::File, Footprint::REMOVAL),
+        let (kind, change) = match call {
+            FileCall::Sync => (CallKind::Sync, None),
+            FileCall::Remove => (CallKind::File, Some(Change::Removal)),
             FileCall::Write | FileCall::Rename | FileCall::Truncate | FileCall::Create => {
-                (CallKind::File, Footprint::doubtful(call.name()))
+                (CallKind::File, Some(Change::doubtful(call.name())))
             }
         };
-        state.changes.add(None, &footprint, state.story.is_running);
+        if let Some(change) = change {
+            let origin = Origin::of(state.story.is_running);
+            state.changes.add(None, change, origin);
+        }
         state.changes.add_file_call(*call, paths);
         if !state.is_waited_for() {
             return false;
@@ -339,29 +342,23 @@ impl CallTap {
     ) -> Option<Interruption> {
         let state = &mut *self.lock();
         let decoder = state.decoders.entry(connection).or_default();
-        let described = decoder.describe(Client, name, bytes);
-        if state.callers.contains(&caller) {
-            let (footprint, is_running) = (decoder.footprint(), state.story.is_running);
-            if name != state.request {
-                state.changes.add(Some(connection), footprint, is_running);
-            } else if state.has_called {
-                // This is either a call of the service's own, or a gateway passes the request on.
-                state
-                    .changes
-                    .add_stores(Some(connection), footprint, is_running);
+        let decoded = decoder.call(name, bytes);
+        if state.callers.contains(&caller) && (name != state.request || state.has_called) {
+            let origin = Origin {
+                is_running: state.story.is_running,
+                may_be_forwarded: name == state.request,
+            };
+            for (id, change) in decoded.changes {
+                state.changes.add(Some((connection, id)), change, origin);
             }
         }
-        let (text, effect) = described?;
-        let text = self.secrets.hide(&text).into_owned();
-        state
-            .changes
-            .note_commit(connection, decoder.footprint().commits);
-        let is_poll = decoder.is_poll();
-        let kind = match effect {
+        state.changes.settle(connection, decoder.take_outcomes());
+        let kind = match decoded.effect? {
             CallEffect::Read => CallKind::Read,
             CallEffect::Staged => CallKind::Staged,
             CallEffect::Lasting => CallKind::Lasting,
         };
+        let text = self.secrets.hide(&decoded.text).into_owned();
         let how = if state.is_waited_for() && state.callers.contains(&caller) {
             state.callers.extend((!name.is_empty()).then_some(callee));
             // A proxy only passes the request on, unless it has first made calls of its own.
@@ -377,7 +374,7 @@ impl CallTap {
             how
         } else {
             // Between two requests, the changes from the tests' host are those of their fixtures.
-            (kind == CallKind::Lasting && !is_poll && caller != OWN_SERVER).then_some(())?;
+            (kind == CallKind::Lasting && !decoded.is_poll && caller != OWN_SERVER).then_some(())?;
             state
                 .recorder
                 .iter_mut()
@@ -404,14 +401,13 @@ impl CallTap {
     fn reply(&self, write: &RelayedWrite<'_>, name: &str) -> Option<Interruption> {
         let state = &mut *self.lock();
         let decoder = state.decoders.entry(write.connection).or_default();
-        if let Some((text, _)) = decoder.describe(Server, name, write.bytes) {
+        if let Some(text) = decoder.reply(name, write.bytes) {
             state
                 .story
                 .result(write.connection, &self.secrets.hide(&text));
-            state
-                .changes
-                .add_results(write.connection, decoder.results());
         }
+        let outcomes = decoder.take_outcomes();
+        state.changes.settle(write.connection, outcomes);
         let aim = state.aim.as_mut()?;
         let (.., hit) = aim
             .awaited
@@ -474,7 +470,12 @@ impl Interceptor for CallTap {
     }
 
     fn closed(&self, connection: u64) {
-        if self.with_gate(|gate| gate.close(connection)) {
+        let state = &mut *self.lock();
+        if let Some(decoder) = state.decoders.get_mut(&connection) {
+            decoder.close();
+            state.changes.settle(connection, decoder.take_outcomes());
+        }
+        if state.gate.close(connection) {
             self.has_tests_moved.notify_one();
         }
     }

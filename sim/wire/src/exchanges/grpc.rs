@@ -3,6 +3,7 @@
 use super::{BODY_MAX, Exchange, HttpMessage, TOO_LARGE};
 use crate::{
     ConnectionEnd::{self, Client, Server},
+    compression,
     framing::http2::{
         self, DATA, END_STREAM, Frame, GRPC_PREFIX_LEN, HEADERS, PAYLOAD_MAX, PREFACE, SETTINGS,
         WINDOW_UPDATE, grpc_len,
@@ -71,18 +72,25 @@ impl Calls {
             }
             if by == Server && frame.has(END_STREAM) && complete(call).is_none() {
                 call.status = Some(Status::BROKEN);
-                call.obstacle
-                    .get_or_insert("it is a stream, compressed, or HTTP/2 without gRPC");
+                call.obstacle.get_or_insert(
+                    "it is a stream, in an unknown encoding, or HTTP/2 without gRPC",
+                );
             }
         }
         buffer.len() <= BODY_MAX
     }
 }
 
-/// Converts the one uncompressed message in `body`.
-fn only_message(body: &[u8]) -> Option<Vec<u8>> {
-    (body.first() == Some(&0) && grpc_len(body) == Some(body.len())).then_some(())?;
-    Some(to_json(&body[GRPC_PREFIX_LEN..])?.to_string().into_bytes())
+/// Converts the one message in the body of a request or a response.
+fn only_message(message: &HttpMessage) -> Option<Vec<u8>> {
+    let body = &message.body;
+    (grpc_len(body) == Some(body.len())).then_some(())?;
+    let coding = match body[0] {
+        0 => "",
+        _ => message.header("grpc-encoding")?,
+    };
+    let plain = compression::decode(coding, &body[GRPC_PREFIX_LEN..]).ok()?;
+    Some(to_json(&plain)?.to_string().into_bytes())
 }
 
 /// Gives an ended call the form of an HTTP/1 exchange. Returns `None` unless it is unary gRPC.
@@ -93,9 +101,9 @@ fn complete(call: &mut Exchange) -> Option<()> {
     request.is_grpc().then_some(())?;
     let code: u16 = response.header("grpc-status")?.parse().ok()?;
     request.line = format!("POST {}", request.header(":path")?);
-    request.body = only_message(&request.body)?;
+    request.body = only_message(request)?;
     response.body = match code {
-        0 => only_message(&response.body)?,
+        0 => only_message(response)?,
         _ => vec![],
     };
     for (name, _) in request.headers.iter_mut().filter(|it| it.0 == ":authority") {

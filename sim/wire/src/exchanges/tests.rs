@@ -9,6 +9,7 @@ fn request(line: &str, kind: &str, body: &str) -> HttpMessage {
         line: line.to_string(),
         headers: headers.map(|(a, b)| (a.to_string(), b.to_string())).into(),
         body: body.into(),
+        is_verbatim: false,
     }
 }
 
@@ -126,4 +127,107 @@ fn an_encoded_grpc_call_is_decoded_again_unless_it_is_a_stream() {
         );
         assert_eq!(summary(all), expected);
     }
+}
+
+const PLAIN: &str = r#"{"id":"aaaaaaaaaaaaaaaaaaaaaaaa"}"#;
+
+/// Returns the exchange whose response has `body`, in chunks of a few bytes.
+fn exchange_with(request: &HttpMessage, coding: &str, body: &[u8]) -> Exchange {
+    let mut all = Exchanges::default();
+    all.sent(SimTime(1), Client, &request.encode().unwrap());
+    let head = format!(
+        "HTTP/1.1 200 OK\r\nContent-Encoding: {coding}\r\nTransfer-Encoding: chunked\r\n\r\n"
+    );
+    all.sent(SimTime(2), Server, head.as_bytes());
+    for chunk in body.chunks(9).chain([&[][..]]) {
+        let size = format!("{:x}\r\n", chunk.len());
+        all.sent(
+            SimTime(2),
+            Server,
+            &[size.as_bytes(), chunk, b"\r\n"].concat(),
+        );
+    }
+    all.close_all().remove(0)
+}
+
+#[test]
+fn a_response_is_the_same_however_it_is_compressed() {
+    // Node.js has compressed these.
+    for (coding, body) in [
+        (
+            "gzip",
+            "1f8b0800000000000003ab56ca4c51b2524ac401946a014638fb8c21000000",
+        ),
+        ("deflate", "789cab56ca4c51b2524ac401946a01bf100ba0"),
+        ("deflate", "ab56ca4c51b2524ac401946a01"),
+        (
+            "BR",
+            "1b2000f81d0976ec841bc7e04e2942b6576169a5d35792f01308940d08",
+        ),
+        ("zstd", "28b52ffd2021850000507b226964223a2261227d010035e002"),
+    ] {
+        let (get, body) = (
+            request("GET /", "text/plain", ""),
+            hex::decode(body).unwrap(),
+        );
+        let exchange = exchange_with(&get, coding, &body);
+        assert_eq!(exchange.response.body, PLAIN.as_bytes(), "{coding}");
+        let half = &body[..body.len() / 2];
+        assert_eq!(
+            exchange_with(&get, coding, half).response.body,
+            half,
+            "{coding}"
+        );
+    }
+}
+
+#[test]
+fn a_body_that_expands_beyond_the_limit_is_left_out() {
+    let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    std::io::Write::write_all(&mut gzip, &vec![0; BODY_MAX + 1]).unwrap();
+    let zstd = "28b52ffda0010010005400001000000100fbff39c002\
+        0200100002001000020010000200100002001000020010000200100009000000";
+    for (coding, body) in [
+        ("gzip", gzip.finish().unwrap()),
+        ("br", hex::decode("9b000010f82700e2b14040f7fe01").unwrap()),
+        ("zstd", hex::decode(zstd).unwrap()),
+    ] {
+        let exchange = exchange_with(&request("GET /", "text/plain", ""), coding, &body);
+        assert_eq!(exchange.obstacle, Some(TOO_LARGE), "{coding}");
+    }
+}
+
+#[test]
+fn a_request_is_compressed_again_unless_it_was_not_decompressed() {
+    for coding in ["gzip", "deflate", "br", "zstd", "gzip, br"] {
+        let mut sent = request("POST /", "text/plain", &PLAIN.repeat(3_000));
+        sent.headers
+            .push(("content-encoding".into(), coding.into()));
+        for is_verbatim in [false, true] {
+            sent.is_verbatim = is_verbatim;
+            let received = exchange_with(&sent, "identity", b"").request;
+            assert!(received.body == sent.body, "{coding}");
+            assert_eq!(received.is_verbatim, is_verbatim, "{coding}");
+        }
+    }
+}
+
+#[test]
+fn a_compressed_grpc_message_is_decoded() {
+    let message = compression::encode("gzip", &[8, 5]).unwrap();
+    let body = [&[1, 0, 0, 0, message.len() as u8], &message[..]].concat();
+    let headers = |name: &str, value: &str, flags| {
+        let block = encode_stateless(&[(name.into(), value.into())]);
+        http2::encode(http2::HEADERS, flags, 1, &block)
+    };
+    let response = [
+        headers("grpc-encoding", "gzip", 4),
+        http2::encode(http2::DATA, 0, 1, &body),
+        headers("grpc-status", "0", 5),
+    ];
+    let mut all = Exchanges::default();
+    let call = request("POST /kv.Kv/Get", "application/grpc", "{}");
+    all.sent(SimTime(1), Client, &call.encode().unwrap());
+    all.sent(SimTime(2), Server, &response.concat());
+    assert_eq!(summary(all), [r#"POST /kv.Kv/Get {}: 200 {"f1":5}"#]);
 }
