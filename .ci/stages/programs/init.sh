@@ -82,3 +82,12 @@ for project in own .; do
   expect_exit 1 squall sweep "$project/scenarios/requests.yaml" --system "$project/system.yaml" --max-fail 1
   expect_output 'B: update counters set value = 1 where id = 1'
 done
+
+echo "That database has a UTF-8 locale, and accepts a driver that requires TLS by default"
+install_debian golang-go golang-github-lib-pq-dev
+mkdir "$work/names" && cd "$work/names"
+GO111MODULE=off GOPATH=/usr/share/gocode go build -o names "$root/sim/init/tests/names.go"
+squall init --database postgresql --test ./names
+# The test passes, but has no request to pair.
+echo 'allow_untested: [races]' >>scenarios/requests.yaml
+expect_exit 0 squall run
