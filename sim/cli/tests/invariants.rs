@@ -458,6 +458,28 @@ fn an_unfinished_line_has_no_values() {
     }
 }
 
+#[test]
+#[ignore = "needs python3; CI runs it"]
+fn a_status_port_may_be_on_a_loopback_address() {
+    for (ip, family) in [("127.0.0.1", "AF_INET"), ("::1", "AF_INET6")] {
+        let server = format!(
+            r#"
+import socket
+listener = socket.create_server(("{ip}", 9000), family=socket.{family})
+while True:
+    with listener.accept()[0] as peer:
+        peer.recv(999)
+        peer.sendall(b"HTTP/1.0 200 OK\r\n\r\nterm 1\n")
+"#
+        );
+        let rule = r"get: /, port: admin, matches: 'term (?<term>\d+)', unique: term";
+        let system = format!("ports: {{ admin: 9000 }}\ninvariants: {{ i: {{ {rule} }} }}");
+        let project = Project::new("python3 ${0%/*}/server.py", &system, "");
+        project.write("server.py", &server);
+        project.expect("run s.yaml", INVALID, &["it reported term 1"]);
+    }
+}
+
 /// Returns a project whose nodes run these lines of Python for each request, with the socket `peer`
 /// and the `age` of their process in seconds. A process that ends is replaced.
 fn serving(lines: &str, invariant: &str, scenario: &str) -> Project {

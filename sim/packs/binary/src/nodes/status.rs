@@ -10,6 +10,7 @@ use crate::{
 };
 use squall_env::{ByteStream, Env, Net, timeout_at};
 use squall_history::assertions::quote;
+use squall_machine::TcpState;
 use squall_run::{NodeContext, SimEnv, SimNet, protocol::Readiness};
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -30,7 +31,7 @@ const UNFINISHED: &str =
 /// Starts a task for each status request, which repeats it from the time that the node is `ready`.
 pub(crate) fn start_polling(reader: &Arc<InvariantReader>, node: &NodeContext, ready: &Readiness) {
     for request in reader.requests() {
-        let address = SocketAddr::new(node.hosts[&node.id].ip(), request.port);
+        let public = SocketAddr::new(node.hosts[&node.id].ip(), request.port);
         let (reader, net, ready) = (reader.clone(), node.net.clone(), ready.clone());
         let label = match &request.message {
             StatusMessage::Get(path) => format!("GET {}", reader.secrets.hide(path)),
@@ -39,6 +40,7 @@ pub(crate) fn start_polling(reader: &Arc<InvariantReader>, node: &NodeContext, r
         drop(SimEnv::spawn(async move {
             ready.wait().await;
             loop {
+                let address = listening_address(&net, public);
                 let attempt = exchange(&reader, &net, address, &request);
                 let result = timeout_at::<SimEnv, _>(SimEnv::now() + TIMEOUT, attempt).await;
                 let result = result.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
@@ -51,6 +53,16 @@ pub(crate) fn start_polling(reader: &Arc<InvariantReader>, node: &NodeContext, r
             }
         }));
     }
+}
+
+/// Returns `public`, unless the host listens on that port only at a loopback address.
+fn listening_address(net: &SimNet, public: SocketAddr) -> SocketAddr {
+    let sockets = net.tcp_sockets(Some(public.port())).into_iter();
+    let listeners = sockets.filter(|socket| socket.state == TcpState::Listen);
+    let addresses = Vec::from_iter(listeners.map(|listener| listener.local));
+    let is_private = addresses.iter().all(|address| address.ip().is_loopback());
+    let private = addresses.first().filter(|_| is_private);
+    private.copied().unwrap_or(public)
 }
 
 async fn exchange(
