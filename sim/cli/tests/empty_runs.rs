@@ -84,6 +84,25 @@ fn the_replay_of_a_run_with_a_gap_is_unknown_too() {
 }
 
 #[test]
+fn a_longer_timeout_is_advised_only_if_it_gets_responses() {
+    let project = Project::new();
+    let node = "cluster: { nodes: 1 }\n";
+    project.system("args: [slow-replies]");
+    project.scenario(4, &[LOAD, node]);
+    let advice = "Raise `clients.timeout` to 4s and `liveness.within` to 12s";
+    let out = project.expect(RUN, 4, &[advice]);
+    assert!(!out.contains("Check the client"), "{out}");
+    let raised = "clients: { timeout: 4s }\nliveness: { within: 12s }";
+    project.scenario(20, &[LOAD, node, raised]);
+    project.expect(RUN, 0, &[]);
+
+    project.system("args: [mute]");
+    project.scenario(4, &[LOAD, node]);
+    let out = project.expect(RUN, 4, &["Check the client"]);
+    assert!(!out.contains("clients.timeout"), "{out}");
+}
+
+#[test]
 fn a_sweep_lists_the_triggers_that_never_fired() {
     let project = Project::new();
     project.system("");

@@ -7,4 +7,5 @@ mod fault_periods;
 pub(crate) mod follow_up;
 pub(crate) mod loss_control;
 pub(crate) mod requests;
+pub(crate) mod slow_responses;
 pub(crate) mod undisturbed;

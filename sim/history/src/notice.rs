@@ -11,7 +11,7 @@ use crate::{
     execution::ExecutionRecord, identity::Identity,
 };
 use serde::{Deserialize, Serialize};
-use std::fmt;
+use std::{fmt, time::Duration};
 
 /// A fact about a program. Unlike an [`Observation`](crate::Observation), it can concern a client or
 /// the whole run.
@@ -85,6 +85,15 @@ pub enum Notice {
         /// The description of that violation.
         summary: String,
     },
+    /// An operation that has never succeeded does so in a rerun whose clients wait for longer.
+    TooSlow {
+        /// The kind of the operation.
+        verb: String,
+        /// The median time until its response in the rerun.
+        took: Duration,
+        /// The settings that let the clients wait, as words that follow "Raise".
+        settings: String,
+    },
     /// Nothing has used the links and disks that some faults changed.
     Unnoticed {
         /// The ids of those faults.
@@ -142,6 +151,7 @@ impl Notice {
             Notice::Assertions(_)
             | Notice::Logs(_)
             | Notice::Cured { .. }
+            | Notice::TooSlow { .. }
             | Notice::Unchecked { .. } => None,
             Notice::Diverged(difference) => Some(Party::Node(difference.later.node)),
             Notice::Execution(record) => Some(Party::Client(record.client)),
@@ -181,6 +191,12 @@ impl fmt::Display for Notice {
                 write!(
                     f,
                     "has the violation `{kind}` in a rerun whose faults end at {at}"
+                )
+            }
+            Notice::TooSlow { verb, took, .. } => {
+                write!(
+                    f,
+                    "takes {took:?} for a `{verb}` in a rerun with a longer timeout"
                 )
             }
             Notice::Unnoticed { faults } => {

@@ -192,6 +192,17 @@ impl Plan {
         self.rerun.errors_to_measure.as_deref()
     }
 
+    /// Returns the plan of a rerun without faults whose clients have the longest timeout. Its load
+    /// lasts for at most `duration`.
+    pub fn with_patient_clients(&self, duration: Duration) -> Plan {
+        let mut plan = self.clone().without_overtime();
+        plan.remove_faults();
+        plan.rerun = Rerun::default();
+        plan.written.duration = self.duration.min(duration);
+        plan.written.client_options.timeout = crate::ClientOptions::TIMEOUT_MAX;
+        plan
+    }
+
     fn remove_faults(&mut self) {
         self.faults = vec![];
         self.written.faults = vec![];

@@ -39,6 +39,7 @@ int main(int argc, char **argv) {
         if (fgets(request, sizeof request, in))
             while (fgets(line, sizeof line, in) && line[0] != '\r') {}
         int is_write = request[0] == 'P', status = is_write || value[0] ? 200 : 404;
+        if (IS("slow-replies") && request[0]) usleep(1500000);
         if (IS("rejects") || (IS("rejects-again") && restarted) || (IS("one-write") && is_write && writes++)) status = 500;
         else if (IS("read-only-k2") && is_write && strstr(request, "k2")) status = 500;
         else if (IS("shard") && !strstr(request, argv[2])) status = 500;

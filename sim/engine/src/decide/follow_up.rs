@@ -1,6 +1,6 @@
 //! Makes all further runs that the verdict on a run needs.
 
-use super::{cures, error_control, failed_tests, loss_control, requests};
+use super::{cures, error_control, failed_tests, loss_control, requests, slow_responses};
 use crate::{
     Error, Systems,
     lab::{change::Change, executor::stop, further_runs::append},
@@ -45,6 +45,10 @@ pub(crate) fn follow_up(
             "a failed command",
             failed_tests::decide(plan, change, run, systems),
         ));
+    }
+    if kind.is_none() && change.is_empty() {
+        let result = slow_responses::decide(plan, run, systems);
+        results.push(("the clients' timeout", result));
     }
     results.push(("the requests", requests::decide(plan, change, run, systems)));
     let mut reasons = Vec::new();

@@ -4,7 +4,7 @@ use crate::{
     Error, Systems,
     decide::{
         cures::CutOffJob, error_control::ErrorControlJob, loss_control::LossJob,
-        requests::ResendJob,
+        requests::ResendJob, slow_responses::PatientJob,
     },
     diagnose::{
         cause::{ObserveJob, OutputJob, SaveCauseJob},
@@ -42,6 +42,7 @@ const JOBS: &[Entry] = &[
     entry::<CutOffJob>(),
     entry::<ObserveJob>(),
     entry::<OutputJob>(),
+    entry::<PatientJob>(),
     entry::<RerunJob>(),
     entry::<ResendJob>(),
     entry::<ResultJob>(),

@@ -19,9 +19,6 @@ use std::time::Duration;
 /// to the leader, replicating to a majority and one retransmission.
 const HOPS_PER_OPERATION: u32 = 12;
 
-/// The longest allowed operation timeout.
-const TIMEOUT_MAX: Duration = Duration::from_secs(30);
-
 arguments! {
     /// The settings that clients use from the start of the run until all faults end.
     pub struct ClientOptions, "`clients`" {
@@ -44,7 +41,7 @@ fn check_client_options(args: &ClientOptions, check: &mut Check<'_>) {
             .error("timeout", "`timeout` must be greater than 0")
             .help = Some("for example 1s".to_string());
     }
-    if args.timeout > TIMEOUT_MAX {
+    if args.timeout > ClientOptions::TIMEOUT_MAX {
         check.error("timeout", "`timeout` must be at most 30s");
     }
     if args.retries.is_some() && check.capabilities().is_some_and(|system| !system.retries) {
@@ -61,6 +58,9 @@ impl Default for ClientOptions {
 }
 
 impl ClientOptions {
+    /// The longest allowed operation timeout.
+    pub const TIMEOUT_MAX: Duration = Duration::from_secs(30);
+
     /// Returns the node that `client` (counted from 1) is pinned to in a cluster of `nodes` nodes,
     /// or `None` if clients are not pinned.
     pub fn sticky_node(&self, client: u32, nodes: u32) -> Option<NodeId> {

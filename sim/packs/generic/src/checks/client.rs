@@ -10,8 +10,9 @@ use crate::{
     spec::{Action, Returns, WorkloadSpec},
 };
 use squall_collections::Collect;
-use squall_history::{ClientId, EntryKind, Observation, OpId, OpRequest, View};
+use squall_history::{ClientId, EntryKind, Notice, Observation, OpId, OpRequest, View};
 use squall_judge::{Checker, PRECONDITION, Verdict, frequent_errors};
+use squall_scenario::format_duration;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of unsuccessful attempts that show that an essential operation cannot succeed.
@@ -38,7 +39,8 @@ fn problem(view: &View<'_>) -> Option<String> {
     let calls = calls(view);
     if calls.iter().all(|call| call.response.is_none()) {
         let errors = errors(view, &calls);
-        return Some(format!("no operation succeeded. {ADVICE}. {errors}"));
+        let advice = advice(view, &calls);
+        return Some(format!("no operation succeeded. {advice}. {errors}"));
     }
     let problem = WorkloadSpec::all().find_map(|workload| {
         let own = calls
@@ -53,6 +55,27 @@ fn problem(view: &View<'_>) -> Option<String> {
         Some((workload, problem))
     });
     problem.map(|(workload, problem)| format!("{}: {problem}", workload.name))
+}
+
+/// Returns the next step for `calls`, none of which has succeeded.
+fn advice(view: &View<'_>, calls: &[Call<'_>]) -> String {
+    let late = view
+        .entries()
+        .filter_map(|(_, entry)| match entry.what.notice()? {
+            Notice::TooSlow {
+                verb,
+                took,
+                settings,
+            } => Some((*took, verb, settings)),
+            _ => None,
+        });
+    let own = late.filter(|(_, verb, _)| calls.iter().any(|call| call.request.verb() == *verb));
+    own.max().map_or(ADVICE.to_string(), |(took, verb, settings)| {
+        format!(
+            "The clients give up too early: in a rerun without faults, a `{verb}` succeeded after {}. Raise {settings} in the scenario",
+            format_duration(took)
+        )
+    })
 }
 
 /// Describes the most frequent errors of `calls`.
@@ -82,7 +105,8 @@ fn never_succeeds(view: &View<'_>, all: &[Call<'_>], own: &[Call<'_>]) -> Option
     };
     let report = |what: &str, calls: &[Call<'_>]| {
         let errors = errors(view, calls);
-        format!("no {what} succeeded, although other operations did. {ADVICE}. {errors}")
+        let advice = advice(view, calls);
+        format!("no {what} succeeded, although other operations did. {advice}. {errors}")
     };
     let mut entries = view.entries();
     let healed = entries.find(|(_, entry)| matches!(entry.what, EntryKind::Healed { .. }));
