@@ -1,6 +1,7 @@
 //! Tests the pairs and the cuts that `requests` makes of a sequential suite.
 
 mod recorded;
+mod single_use;
 mod takeover;
 
 use crate::empty_runs::Project;

@@ -107,7 +107,7 @@ pub struct ResendRecord {
     /// If that is because the tests stopped waiting for their request, the time for which they waited.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tests_waited: Option<Duration>,
-    /// In a rerun with shorter pauses, the reason why its other checks have not passed.
+    /// In a rerun with shorter pauses or older data, the reason why its other checks have not passed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub other_failure: Option<String>,
     /// The time of the history's entry, which is filled in for a comparison.
@@ -134,6 +134,11 @@ pub enum Agreement {
 }
 
 impl Agreement {
+    /// Returns whether the results are those of a correct service.
+    pub fn is_pass(self) -> bool {
+        matches!(self, Agreement::Same | Agreement::SameButError)
+    }
+
     /// Returns whether the comparison has reached a verdict.
     pub fn is_decided(self) -> bool {
         !matches!(self, Agreement::Untested | Agreement::Doubtful)
@@ -165,4 +170,7 @@ pub struct Comparison {
     /// response, where the pair has 0 and 1, and the values at a pattern. The empty pattern has the status.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub signs: Vec<(usize, String, Vec<String>)>,
+    /// The time between the preparation of the data and the pair, if the result needs some.
+    #[serde(default, skip_serializing_if = "Duration::is_zero")]
+    pub age: Duration,
 }

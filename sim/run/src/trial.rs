@@ -68,6 +68,7 @@ pub(crate) static NO_TRIAL: Trial = Trial {
         order: None,
         is_patient: false,
         is_shifted: false,
+        age: Duration::ZERO,
         time_limit: None,
         idle: None,
     },

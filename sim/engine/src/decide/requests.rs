@@ -11,6 +11,9 @@
 //! A difference counts only if a later start does not change the value anyway, and if it remains
 //! when all runs give the service much more time to settle. Nothing counts that happened after
 //! the tests gave up on their request, because their teardown may have changed the data.
+//!
+//! Two copies that also succeed in turn are compared again with older data, if [`single_use`] finds
+//! an age at which only one does.
 
 mod account;
 mod compare;
@@ -18,6 +21,7 @@ mod memo;
 mod orders;
 mod repeats;
 mod reruns;
+mod single_use;
 #[cfg(test)]
 mod tests;
 mod tests_timeout;
@@ -99,8 +103,8 @@ fn conclude(
     let record = hurried(Control::default())?;
     let mut comparison = compare_while_tests_wait(hurried, resend, &record)?.comparison;
     account::note_time_limit(&mut comparison, limit);
-    if let (Some(failure), Agreement::Same | Agreement::SameButError) =
-        (&record.other_failure, comparison.agreement)
+    if let Some(failure) = &record.other_failure
+        && comparison.agreement.is_pass()
     {
         let reason = format!(
             "a rerun with shorter pauses did not pass: {failure}. Raise the tests' timeout to get a verdict"
@@ -125,7 +129,7 @@ fn compare_while_tests_wait(
         last_end = last_end.max(rerun.ended);
         Ok(rerun)
     };
-    let comparison = compare_with_references(noting, resend, record)?;
+    let comparison = compare_at_all_ages(noting, resend, record)?;
     let is_violation = matches!(comparison.agreement, Agreement::Race | Agreement::HalfDone);
     if let Some(until) = last_end.filter(|_| is_violation && resend.has_own_server())
         && let Some(limit) = tests_timeout::measure(run_again, until)?
@@ -141,6 +145,35 @@ fn compare_while_tests_wait(
         comparison,
         time_limit,
     })
+}
+
+/// Compares `record`, and if that passes, a rerun at the age from which the request works only once.
+fn compare_at_all_ages(
+    run_again: &mut Rerun<'_>,
+    resend: &Resend,
+    record: &ResendRecord,
+) -> Result<Comparison, Error> {
+    let fresh = compare_with_references(run_again, resend, record)?;
+    if !fresh.agreement.is_pass() {
+        return Ok(fresh);
+    }
+    let Some(age) = single_use::age(run_again, resend)? else {
+        return Ok(fresh);
+    };
+    let aged = &mut |control| run_again(Control { age, ..control });
+    let record = aged(Control::default())?;
+    let mut comparison = compare_with_references(aged, resend, &record)?;
+    if comparison.agreement.is_pass() {
+        match &record.other_failure {
+            Some(failure) => {
+                comparison = account::doubtful(resend, &format!("a rerun did not pass: {failure}"));
+            }
+            None if comparison.agreement == Agreement::Same => return Ok(fresh),
+            None => {}
+        }
+    }
+    single_use::note_age(&mut comparison, age);
+    Ok(comparison)
 }
 
 fn compare_with_references(

@@ -13,6 +13,8 @@ pub struct Control {
     pub is_patient: bool,
     /// If true, every request comes a little later, which shows the values that depend on the time.
     pub is_shifted: bool,
+    /// The time that passes between the preparation of the data and the pair.
+    pub age: Duration,
     /// The time for which tests that run the server wait, if all pauses must fit into it.
     pub time_limit: Option<Duration>,
     /// If set, no request is sent, and the run only shows whether those tests wait for so long.

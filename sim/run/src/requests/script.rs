@@ -1,7 +1,7 @@
 //! Performs a plan's `resend` section.
 //!
 //! ```text
-//! pair   before │ A up to its call │ B, until it ends or waits │ the rest of both │ settle │ after
+//! pair   before │ age │ A up to its call │ B, until it ends or waits │ the rest of both │ settle │ after
 //! cut    before │ A up to its call │ the cut │ settle │ a retry if A has failed │ settle │ after
 //! ```
 
@@ -47,6 +47,10 @@ const PATIENT_START: Duration = Duration::from_secs(7);
 /// The additional pause before each part of a shifted run, which changes times in whole seconds.
 const SHIFT: Duration = Duration::from_millis(1_130);
 
+/// The step of the wall clocks between two recorded executions. A token that has the time in minutes
+/// then differs between them, and so becomes a variable.
+const BETWEEN_EXECUTIONS: Duration = Duration::from_secs(61);
+
 /// The pause between two requests that are sent in turn, and before a held one continues.
 const GAP: Duration = Duration::from_millis(5);
 
@@ -73,7 +77,7 @@ pub(crate) async fn perform(
 ) {
     let (context, tap) = (&*interpreter.context, &**interpreter.context.tap());
     if resend.request.is_none() {
-        return run_tests(context, commands, survey).await;
+        return run_tests(interpreter, commands, survey).await;
     }
     let (control, mut variables) = (context.trial().control, resend.variables());
     let takeover = take_over(context, commands, resend, &mut variables).await;
@@ -111,9 +115,15 @@ pub(crate) async fn perform(
 }
 
 /// Runs the tests. With a `survey`, records them, and runs them again if they can meet their own data.
-async fn run_tests(context: &RunContext, commands: &CommandClients, survey: Option<&CallSurvey>) {
+async fn run_tests(
+    interpreter: &Interpreter,
+    commands: &CommandClients,
+    survey: Option<&CallSurvey>,
+) {
+    let context = &*interpreter.context;
     let (tap, is_shifted) = (context.tap(), context.trial().control.is_shifted);
     if is_shifted {
+        step_wall_clocks(interpreter, BETWEEN_EXECUTIONS);
         context.sleep(PATIENT_START + SHIFT).await;
     }
     let mut failed = [vec![], vec![]];
@@ -123,6 +133,7 @@ async fn run_tests(context: &RunContext, commands: &CommandClients, survey: Opti
         if survey.is_none() || is_shifted || tap.has_only_own_server() {
             break;
         }
+        step_wall_clocks(interpreter, BETWEEN_EXECUTIONS);
     }
     survey.inspect(|it| {
         it.set_requests(Recording {
@@ -132,6 +143,20 @@ async fn run_tests(context: &RunContext, commands: &CommandClients, survey: Opti
     });
     let event = RACES_UNTESTED;
     context.record(EntryKind::Event { event, node: None });
+}
+
+/// Sets the wall clocks of the nodes and the commands forward. Unlike a wait, that costs nothing.
+fn step_wall_clocks(interpreter: &Interpreter, time: Duration) {
+    if time.is_zero() {
+        return;
+    }
+    let context = &interpreter.context;
+    let nodes = interpreter.membership.members().into_iter();
+    let nodes = nodes.map(|node| context.machine.node(node));
+    for host in nodes.chain(context.command_host()) {
+        let change = ClockChange::Wall(time.as_nanos() as i64);
+        context.machine.change_clock(host, change);
+    }
 }
 
 fn lacks_value(step: &Step) -> String {
@@ -194,17 +219,20 @@ impl Script<'_> {
 
     /// Makes the next request come `time` later. The timeout of waiting tests must not notice that.
     async fn delay(&self, time: Duration) {
-        let (context, nodes) = (self.context, self.interpreter.membership.members());
         if self.sender.own_server.is_none() {
-            return context.sleep(time).await;
+            self.context.sleep(time).await;
+        } else {
+            step_wall_clocks(self.interpreter, time);
         }
-        let nodes = nodes.into_iter().map(|it| context.machine.node(it));
-        for host in nodes
-            .chain(context.command_host())
-            .filter(|_| !time.is_zero())
-        {
-            let change = ClockChange::Wall(time.as_nanos() as i64);
-            context.machine.change_clock(host, change);
+    }
+
+    /// Lets the prepared data reach its age. Only the last part of that is a wait, in which a service
+    /// that caches the time can read its clock again.
+    async fn age(&self) {
+        let wait = self.control.age.min(SHIFT);
+        if !wait.is_zero() {
+            step_wall_clocks(self.interpreter, self.control.age - wait);
+            self.delay(wait).await;
         }
     }
 
@@ -240,6 +268,7 @@ impl Script<'_> {
             0 => None,
             _ => Some(Crowd::prepare(self.sender, self.tap, &self.variables).await?),
         };
+        self.age().await;
         self.delay(self.shift()).await;
         has_begun.notify_one();
         self.tap.follow_changes(true);

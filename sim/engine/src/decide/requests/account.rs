@@ -45,6 +45,7 @@ pub(super) fn untested(resend: &Resend, reason: &str) -> Comparison {
         details: vec![],
         brief: vec![],
         signs: vec![],
+        age: Duration::ZERO,
     }
 }
 
@@ -312,6 +313,7 @@ pub(super) fn comparison(
         details: vec![],
         brief: vec![],
         signs: vec![],
+        age: Duration::ZERO,
     };
     if agreement == Agreement::Race {
         comparison.signs = signs(record, references);

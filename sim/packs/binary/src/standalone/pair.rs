@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 /// Returns `None` if the runtime cannot prepare or send the requests, or if no response shows the race.
 pub(super) fn describe(resend: &Resend, history: &[Entry]) -> Option<Json> {
     resend.takeover().is_none().then_some(())?;
+    let comparison = resent(history)?.1?;
     let describe = |step: &Step| {
         let (to, headers) = (
             step.to.or(resend.to)?,
@@ -37,6 +38,7 @@ pub(super) fn describe(resend: &Resend, history: &[Entry]) -> Option<Json> {
         "after": resend.after.0.iter().map(describe).collect::<Option<Json>>()?,
         "variables": Vec::from_iter(resend.variables().into_keys()),
         "hold": resend.hold.as_secs_f64(),
-        "signs": Some(resent(history)?.1?.signs).filter(|it| !it.is_empty())?,
+        "age": comparison.age.as_secs_f64(),
+        "signs": Some(comparison.signs).filter(|it| !it.is_empty())?,
     }))
 }

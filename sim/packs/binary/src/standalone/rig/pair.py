@@ -156,6 +156,7 @@ class Race:
         for step in pair["before"]:
             if not 200 <= (status := self.keep(step, self.send(run, step)).status) < 400 and not step["is_safe"]:
                 raise NotReached(f"{step['send']!r} got {status} while it prepared the data")
+        time.sleep(pair["age"])
         if run.is_control:
             responses = [self.send(run, steps[it]) for it in (number, 1 - number)][:: 1 - 2 * number]
         else:
