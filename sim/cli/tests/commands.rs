@@ -97,6 +97,8 @@ mod requests;
 mod same_sweeps;
 mod scenario_input;
 mod score;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod secrets;
 mod selection;
 mod setup;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

@@ -219,7 +219,7 @@ fn an_invalid_manifest_is_rejected() {
     };
     for (manifest, message) in [
         ("{".into(), "line 1 column 1"),
-        ("{\"format\": 2}".into(), "newer format"),
+        ("{\"format\": 3}".into(), "newer format"),
         (with_file("/../host.json"), "not a canonical path"),
         (with_file("/s"), "is missing"),
     ] {

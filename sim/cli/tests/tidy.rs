@@ -350,6 +350,7 @@ const WRITING_CRATES: &[&str] = &[
 const MAY_WRITE_DIRECTLY: &[(&str, usize, &str)] = &[
     ("engine/src/artifacts/writer.rs", 6, "a staging directory"),
     ("engine/src/tools/bisect.rs", 1, "temporary files"),
+    ("packs/binary/src/omitted_secrets.rs", 1, "temporary files"),
     ("engine/src/bundle.rs", 1, "a temporary file"),
     ("engine/src/bundle/unpack.rs", 1, "temporary files"),
     ("engine/src/history.rs", 1, "a staging directory"),

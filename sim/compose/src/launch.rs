@@ -3,9 +3,10 @@
 use crate::{
     names::Names,
     read::{Project, Value, dotenv},
-    secrets::hidden_part,
+    secrets::is_in_names,
     words,
 };
+use squall_input::secrets::{find_in_private_variable, find_in_variable};
 use std::{
     collections::{BTreeMap, BTreeSet},
     path::PathBuf,
@@ -62,14 +63,10 @@ impl Launch {
         }
         external.extend(project.variables.references.borrow().found.iter().cloned());
         external.retain(|(_, value)| launch.texts().any(|it| it.contains(value.as_str())));
-        let own = launch.env.iter().map(|(name, value)| (name, value, false));
-        for (name, value, is_external) in own.chain(external.iter().map(|it| (&it.0, &it.1, true)))
-        {
-            let part = hidden_part(project, name, value, is_external);
-            launch
-                .secrets
-                .extend(part.map(|it| (name.clone(), it.to_string())));
-        }
+        let own = (launch.env.iter()).flat_map(|(name, value)| find_in_variable(name, value));
+        let private = (external.iter()).flat_map(|it| find_in_private_variable(&it.0, &it.1));
+        let found = own.chain(private).filter(|it| !is_in_names(project, &it.1));
+        launch.secrets.extend(found);
         Ok(launch)
     }
 

@@ -15,5 +15,5 @@ pub use build::pull_command;
 pub use launch::Launch;
 pub use names::Names;
 pub use read::{FileKind, Files, Project, Sources, clean, find_files};
-pub use secrets::dotenv_secrets;
+pub use secrets::dotenv_variables;
 pub use translate::{Choices, Translation, role_name, translate};

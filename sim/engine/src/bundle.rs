@@ -6,12 +6,14 @@ mod unpack;
 use crate::{Error, artifacts::SavedRun, build_info, input};
 use scratch::Scratch;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use squall_input::{atomic, bounded};
+use squall_input::{atomic, bounded, secrets::is_dotenv};
 use squall_run::{CallLog, redact_calls};
 use squall_scenario::yaml::SOURCE_MAX;
 use std::{
+    collections::BTreeMap,
     fs::{self, File},
     io::{self, BufWriter, Cursor, Read, Write as _},
+    ops::Range,
     path::{Path, PathBuf},
 };
 use tempfile::{TempDir, TempPath};
@@ -27,7 +29,7 @@ const MANIFEST: &str = "host.json";
 const HOST_DIR: &str = "host";
 
 /// The format version of the manifest, and its largest size in bytes.
-const MANIFEST_FORMAT: u64 = 1;
+const MANIFEST_FORMAT: u64 = 2;
 const MANIFEST_MAX: u64 = 256 << 20;
 
 /// A saved run or plan that the user passed to a command. An archive or a stream is unpacked into a
@@ -116,12 +118,16 @@ pub fn has_programs(path: &Path) -> bool {
 /// The part of a [portable](crate::portable) archive that comes from the host.
 pub struct Programs {
     manifest: String,
-    files: Vec<PathBuf>,
+    files: BTreeMap<PathBuf, Vec<Range<usize>>>,
 }
 
 impl Programs {
-    /// Combines a manifest, which must serialize as an object, with the absolute paths of files.
-    pub fn new(manifest: &impl Serialize, files: Vec<PathBuf>) -> Result<Programs, Error> {
+    /// Combines a manifest, which must serialize as an object, with the absolute paths of files. The
+    /// archive has asterisks in the given ranges of each.
+    pub fn new(
+        manifest: &impl Serialize,
+        files: BTreeMap<PathBuf, Vec<Range<usize>>>,
+    ) -> Result<Programs, Error> {
         let mut manifest = serde_json::to_value(manifest)
             .map_err(|error| Error::Usage(format!("cannot export this run: {error}")))?;
         manifest["format"] = MANIFEST_FORMAT.into();
@@ -241,11 +247,11 @@ fn entries(dir: &Path, programs: Option<&Programs>) -> io::Result<Vec<(String, P
     for entry in WalkDir::new(dir).follow_links(true).sort_by_file_name() {
         let entry = entry?;
         let name = entry.path().strip_prefix(dir).unwrap_or(entry.path());
-        if !entry.file_type().is_dir() && is_of_run(name) {
+        if !entry.file_type().is_dir() && is_of_run(name) && !is_dotenv(name) {
             entries.push((name.display().to_string(), entry.path().into()));
         }
     }
-    let files = programs.iter().flat_map(|program| &program.files);
+    let files = programs.iter().flat_map(|program| program.files.keys());
     entries.extend(files.map(|path| (format!("{HOST_DIR}{}", path.display()), path.clone())));
     Ok(entries)
 }
@@ -288,6 +294,16 @@ pub(crate) fn write_draft(
                 continue;
             };
             contents = Box::new(Cursor::new(log));
+        }
+        let secrets = programs.and_then(|it| it.files.get(path));
+        if let Some(ranges) = secrets.filter(|it| !it.is_empty()) {
+            let mut bytes = Vec::new();
+            contents.read_to_end(&mut bytes)?;
+            for range in ranges {
+                let changed = || io::Error::other(format!("{} has changed", path.display()));
+                bytes.get_mut(range.clone()).ok_or_else(changed)?.fill(b'*');
+            }
+            contents = Box::new(Cursor::new(bytes));
         }
         zip.start_file(name, options.large_file(size >= 1 << 31))?;
         io::copy(&mut contents, &mut zip)?;

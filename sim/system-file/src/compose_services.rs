@@ -14,7 +14,7 @@ use serde_yaml::Value as Yaml;
 use sha2::{Digest, Sha256};
 use squall_compose::{FileKind, Files, Launch, Project, Sources, pull_command};
 use squall_history::{Dependency, DependencyKind};
-use squall_input::{bounded::read_past, secrets::Secrets};
+use squall_input::secrets::Secrets;
 use squall_scenario::{
     language::{Value, default_arguments},
     yaml::{Diagnostic, flow},
@@ -219,34 +219,12 @@ fn record(role: &Role, service: &str, launch: &Launch, is_resolved: bool) -> Opt
 }
 
 impl Document {
-    /// Returns the secrets of the `.env` file in `dir`, which every program can read. No archive
-    /// gets a file that has any.
-    pub fn dotenv_secrets(dir: &Path) -> Vec<(String, String)> {
-        let path = dir.join(".env");
-        let secrets_in = |file: std::io::Result<std::fs::File>| {
-            let bytes = read_past(file.ok()?, squall_scenario::yaml::SOURCE_MAX).ok()?;
-            let text = String::from_utf8_lossy(&bytes);
-            let text = text.trim_start_matches('\u{feff}');
-            Some(squall_compose::dotenv_secrets(text))
-        };
-        if !host::metadata(&path).is_ok_and(|it| it.is_file()) {
-            return vec![];
-        }
-        // Opening it through `host` would put it in the archive that is being recorded.
-        let is_public = secrets_in(std::fs::File::open(&path)).is_none_or(|it| it.is_empty());
-        let stored = is_public.then(|| secrets_in(host::open(&path))).flatten();
-        stored.unwrap_or_else(|| {
-            host::canonicalize(&path).into_iter().for_each(withhold);
-            secrets_in(host::open(&path)).unwrap_or_default()
-        })
-    }
-
     fn services(&self) -> impl Iterator<Item = &ComposeService> {
         self.nodes.0.iter().filter_map(|it| it.1.service.as_ref())
     }
 
     /// Returns the name and the text of each value of a service that must not be recorded.
-    pub fn secrets(&self) -> impl Iterator<Item = &(String, String)> {
+    pub fn service_secrets(&self) -> impl Iterator<Item = &(String, String)> {
         self.services().flat_map(|it| &it.secrets)
     }
 

@@ -31,8 +31,8 @@ use sha2::{Digest, Sha256};
 use squall_collections::DynSort;
 use squall_generic::WorkloadSpec;
 use squall_scenario::{
-    AllowedParams, CommandPhase, CommandSpec, Framing, NODES_MAX, Number, Placement, Profile,
-    Tolerance,
+    AllowedParams, CommandPhase, CommandSpec, Framing, NODES_MAX, Number, Params, Placement,
+    Profile, Tolerance,
     language::{Check, Value, arguments, canonical, default_arguments},
     yaml::Diagnostic,
 };
@@ -354,8 +354,18 @@ impl Document {
     pub fn allowed_params(&self) -> AllowedParams {
         let all = self.params.0.iter();
         let varied = all.clone().filter(|(_, it)| it.is_varied);
+        let is_secret = |name: &str, value: &str| {
+            let mut all = self.params.0.iter();
+            all.any(|(own, it)| own == name && it.secret.iter().any(|it| it == value))
+        };
         AllowedParams::from_iter(all.map(|(name, it)| (name.clone(), it.values.clone())))
             .varying(varied.map(|(name, _)| name.clone()))
+            .hiding(&is_secret)
+    }
+
+    /// Returns the parameters of a plan as programs get them, with the secret values for their aliases.
+    pub fn revealed(&self, params: &Params) -> Params {
+        self.allowed_params().revealed(params)
     }
 
     /// Returns each setup step, action and check, or the error in its `on`.

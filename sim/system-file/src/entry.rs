@@ -1,20 +1,24 @@
 //! The entry points of the parser. They are not generic, so that only this crate compiles it.
 
-use super::{compose_roles, document::Document, validate};
+use super::{compose_roles, document::Document, secrets::Written, validate};
 use serde_json::json;
-use squall_scenario::{Diagnostics, Vocabulary, language::Value, parse_expanded};
+use squall_input::secrets::Found;
+use squall_scenario::{Diagnostics, Vocabulary, language::Value, parse_expanded, yaml::Node};
 use std::path::Path;
 
-/// Parses and validates the system file called `name`, whose paths are relative to `dir`.
-pub fn parse(name: &str, dir: &Path, source: &str) -> Result<Document, Box<Diagnostics>> {
+/// Parses and validates the system file called `name`, whose paths are relative to `dir`. Also returns
+/// the secrets of the system.
+pub fn parse(name: &str, dir: &Path, source: &str) -> Result<(Document, Found), Box<Diagnostics>> {
+    let mut written = Written::default();
+    let expand = |tree: &mut Node| {
+        written = Written::of(tree);
+        compose_roles::expand(tree, dir)
+    };
     let complete = |document: &mut Document, project| validate::complete(document, dir, project);
-    parse_expanded(
-        name,
-        source,
-        |tree| compose_roles::expand(tree, dir),
-        complete,
-    )
-    .map_err(Box::new)
+    let mut document = parse_expanded(name, source, expand, complete)
+        .map_err(|errors| Box::new(errors.hiding(&written.secrets())))?;
+    let secrets = written.protect(&mut document, dir);
+    Ok((document, secrets))
 }
 
 /// Returns the JSON Schema of system files.

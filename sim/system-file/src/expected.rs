@@ -22,7 +22,7 @@ impl ExpectedFailure {
             && self
                 .matches
                 .as_ref()
-                .is_none_or(|it| it.0.is_match(message))
+                .is_none_or(|it| it.matches_shown(message))
     }
 
     /// Returns whether this entry accepts `incident`.
@@ -41,7 +41,7 @@ impl ExpectedFailure {
             .map(String::as_str)
             .chain([&*error, &incident.message]);
         self.kind.0 == incident.kind
-            && (self.matches.as_ref()).is_none_or(|it| lines.any(|line| it.0.is_match(line)))
+            && (self.matches.as_ref()).is_none_or(|it| lines.any(|line| it.matches_shown(line)))
     }
 }
 

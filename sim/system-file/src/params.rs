@@ -35,6 +35,8 @@ arguments! {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Choices {
     pub(super) values: Vec<String>,
+    /// Those of them that plans and reports must not have.
+    pub(super) secret: Vec<String>,
     /// True if a search draws the value.
     pub(super) is_varied: bool,
     pub(super) place: SourceLocation,
@@ -60,6 +62,7 @@ impl Value for Choices {
         }
         Some(Choices {
             values: values.into_iter().map(|it| it.0).collect(),
+            secret: Vec::new(),
             is_varied,
             place: node.place,
         })
@@ -91,7 +94,8 @@ impl Value for Choices {
     }
 }
 
-/// Adds the placeholder `{param.NAME}` for each parameter.
+/// Adds the placeholder `{param.NAME}` for each parameter. `params` must be
+/// [revealed](crate::Document::revealed).
 pub fn with_params(mut values: Values, params: &Params) -> Values {
     for (name, value) in params {
         values.insert(format!("param.{name}"), Ok(value.clone()));

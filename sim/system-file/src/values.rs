@@ -6,6 +6,7 @@ use regex_lite::Regex;
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_history::Event;
+use squall_input::secrets::Secrets;
 use squall_scenario::{
     Decoder, Vocabulary,
     language::{Value, as_written, schema},
@@ -14,6 +15,7 @@ use squall_scenario::{
 use std::{
     fmt::Debug,
     marker::PhantomData,
+    sync::Arc,
     time::{Duration, SystemTime},
 };
 
@@ -290,7 +292,38 @@ impl Scalar for Date {
 
 /// A regular expression that is searched for in each line of a node's output.
 #[derive(Clone, Debug)]
-pub struct Pattern(pub Regex);
+pub struct Pattern(pub Regex, Arc<Secrets>);
+
+impl Pattern {
+    pub(super) fn set_secrets(&mut self, secrets: Arc<Secrets>) {
+        self.1 = secrets;
+    }
+
+    /// Returns whether this matches a line whose secrets are hidden, or the line that was printed.
+    pub fn matches_shown(&self, shown: &str) -> bool {
+        self.groups_in_shown(shown).is_some()
+    }
+
+    /// Like [`matches_shown`](Self::matches_shown), but returns the groups that matched, without secrets.
+    pub fn groups_in_shown(&self, shown: &str) -> Option<Vec<String>> {
+        let in_text = |text: &str| {
+            let captures = self.0.captures(text)?;
+            let masked = self.1.masked(text.as_bytes());
+            let hidden = |group: regex_lite::Match<'_>| {
+                // A group may have a part of a secret, which only the whole line reveals.
+                let in_line = &masked[group.range()];
+                if *self.1.masked(group.as_str().as_bytes()) == *in_line {
+                    self.1.hide(group.as_str()).into_owned()
+                } else {
+                    String::from_utf8_lossy(in_line).into_owned()
+                }
+            };
+            Some(captures.iter().skip(1).flatten().map(hidden).collect())
+        };
+        let printed = self.1.reveal(shown);
+        in_text(&printed).or_else(|| in_text(Some(shown).filter(|it| *it != printed)?))
+    }
+}
 
 impl PartialEq for Pattern {
     fn eq(&self, other: &Pattern) -> bool {
@@ -313,7 +346,7 @@ impl Scalar for Pattern {
             let message = "this regular expression matches even an empty line";
             return Err((message.into(), "add text that the line must contain".into()));
         }
-        Ok(Pattern(regex))
+        Ok(Pattern(regex, Arc::default()))
     }
 
     fn text(&self) -> &str {

@@ -3,6 +3,7 @@
 use crate::{invocation::Invocation, system_file::SystemOptions};
 use clap::{Arg, ArgMatches, value_parser};
 use serde::{Deserialize, Serialize};
+use squall_binary::OmittedSecrets;
 use squall_engine::{
     Error, Systems,
     bundle::{self, UnpackedPrograms},
@@ -63,6 +64,8 @@ pub(crate) fn enter_if_chosen(
 pub(crate) struct Manifest {
     pub(crate) options: SystemOptions,
     pub(crate) host: host::Image,
+    #[serde(default)]
+    pub(crate) secrets: OmittedSecrets,
 }
 
 /// Replaces the host with the one in `archive`. Returns its systems, with the settings in `given`,
@@ -72,12 +75,16 @@ pub(crate) fn enter(
     given: &SystemOptions,
     builtin: &Systems,
 ) -> Result<(Systems, UnpackedPrograms), Error> {
-    let (manifest, files) = UnpackedPrograms::open(archive)?;
-    let options = replace_host(manifest, archive, &files.root(), given)?;
+    let (manifest, files): (Manifest, _) = UnpackedPrograms::open(archive)?;
+    let root = files.root();
+    replace_host(&manifest, archive, &root)?;
+    let restored = manifest.secrets.restore(&manifest.host, &root);
+    restored.map_err(|problem| Error::invalid_file(archive, problem))?;
+    let options = select_system(manifest.options, archive, &root, given)?;
     Ok((options.apply(builtin, true)?, files))
 }
 
-/// Like [`enter`], for a worker whose parent has unpacked the host's files below `root`.
+/// Like [`enter`], for a worker whose parent has unpacked and restored the host's files below `root`.
 pub(crate) fn enter_unpacked(
     archive: &Path,
     root: &Path,
@@ -86,23 +93,33 @@ pub(crate) fn enter_unpacked(
 ) -> Result<Systems, Error> {
     let path = root.with_extension("json");
     let text = std::fs::read(&path).map_err(Error::io(&path))?;
-    let manifest = serde_json::from_slice(&text).map_err(|it| Error::invalid_file(archive, it))?;
-    replace_host(manifest, archive, root, given)?.apply(builtin, false)
+    let manifest: Manifest =
+        serde_json::from_slice(&text).map_err(|it| Error::invalid_file(archive, it))?;
+    replace_host(&manifest, archive, root)?;
+    select_system(manifest.options, archive, root, given)?.apply(builtin, false)
+}
+
+fn replace_host(manifest: &Manifest, archive: &Path, root: &Path) -> Result<(), Error> {
+    host::replace(manifest.host.clone(), root)
+        .map_err(|error| Error::invalid_file(archive, format!("{error}: export the run again")))
 }
 
 /// Returns the options that select the system file of the replaced host.
-fn replace_host(
-    manifest: Manifest,
+fn select_system(
+    archived: SystemOptions,
     archive: &Path,
     root: &Path,
     given: &SystemOptions,
 ) -> Result<SystemOptions, Error> {
-    host::replace(manifest.host, root)
-        .map_err(|error| Error::invalid_file(archive, format!("{error}: export the run again")))?;
-    let own = vec![
+    let mut arguments = vec![
         (RUN_PROGRAMS, archive.into()),
         (UNPACKED_PROGRAMS, root.into()),
     ];
-    squall_report::set_system_options([own, given.as_arguments()].concat());
-    Ok(manifest.options.with_settings_of(given))
+    if !given.as_arguments().is_empty()
+        && let Some(file) = archived.file()?
+    {
+        arguments.extend(given.without_secrets(&file).as_arguments());
+    }
+    squall_report::set_system_options(arguments);
+    Ok(archived.with_settings_of(given))
 }

@@ -172,6 +172,17 @@ impl SystemOptions {
         given.chain(settings).collect()
     }
 
+    /// Returns these options with an alias in place of each secret value of a parameter of `file`.
+    pub(crate) fn without_secrets(&self, file: &SystemFile) -> SystemOptions {
+        let mut options = self.clone();
+        for setting in &mut options.set {
+            if let Some((name, value)) = setting.split_once('=') {
+                *setting = format!("{name}={}", file.shown_param(name, value));
+            }
+        }
+        options
+    }
+
     /// Adds the `--set` options of `other`, which replace those for the same parameters.
     pub(crate) fn with_settings_of(mut self, other: &SystemOptions) -> SystemOptions {
         let differ = |a: &str, b: &str| a.split('=').next() != b.split('=').next();
@@ -333,10 +344,9 @@ impl SystemOptions {
         let Some(path) = &self.system else {
             return Ok(extras);
         };
-        let needs = HostNeeds::of(
-            &SystemFile::load(path).map_err(convert)?,
-            &self.overrides()?,
-        );
+        let file = SystemFile::load(path).map_err(convert)?;
+        let needs = HostNeeds::of(&file, &self.overrides()?);
+        extras.secrets = squall_input::secrets::Secrets::of_values(file.secrets());
         extras.programs.extend(needs.programs);
         extras.images.extend(needs.images);
         extras.image_commands.extend(needs.image_commands);
@@ -377,11 +387,12 @@ impl SystemOptions {
             file.set_param(name, value).map_err(usage)?;
         }
         file.check_has_clients().map_err(convert)?;
+        let shown = self.without_secrets(&file);
         let pack = BinaryPack::new(file, &overrides);
         if will_run {
             pack.check_runnable().map_err(convert)?;
         }
-        squall_report::set_system_options(self.as_arguments());
+        squall_report::set_system_options(shown.as_arguments());
         let mut packs = builtin.all().to_vec();
         packs.retain(|other| other.name() != pack.name());
         packs.insert(0, Arc::new(pack));

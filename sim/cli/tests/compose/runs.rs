@@ -88,7 +88,7 @@ fn a_test_reaches_published_ports_and_nothing_stores_a_secret() {
     let saved = files_below(&dir.join("reports"));
     let log = saved.iter().find(|it| it.ends_with("n1.log")).unwrap();
     let log = fs::read_to_string(log).unwrap();
-    for hidden in ["${FROM_DOTENV} ${FROM_FILE}", "${file}", "${inline}"] {
+    for hidden in ["${FROM_DOTENV} ${FROM_FILE}", "${file}", "${INLINE}"] {
         assert!(log.contains(hidden), "{log}");
     }
     for path in saved.iter().chain([&dir.join("system.yaml")]) {
@@ -136,7 +136,7 @@ fn a_test_reaches_published_ports_and_nothing_stores_a_secret() {
     let failed = squall(dir, "run quiet.yaml");
     let report = text(&failed.stdout) + &text(&failed.stderr);
     assert!(
-        report.contains("${inline}") && !report.contains("xyzzy"),
+        report.contains("${INLINE}") && !report.contains("xyzzy"),
         "{report}"
     );
 

@@ -46,7 +46,7 @@ fn is_space(c: char) -> bool {
 }
 
 /// Reads a comment or an assignment, and returns the text after it.
-fn statement<'t>(
+pub(crate) fn statement<'t>(
     text: &'t str,
     outer: &Substitution<'_>,
     values: &mut Values,

@@ -147,6 +147,7 @@ pub fn save_recorded_to(
         }
         fs::create_dir_all(staging.dir())?;
         if let Some(source) = source {
+            let source = plan.without_secret_params(source);
             fs::write(staging.dir().join("scenario.yaml"), source)?;
         }
         fs::write(staging.plan_path(), plan.to_yaml_text())?;
@@ -266,11 +267,24 @@ pub fn replay_hint(saved: &Result<SavedRun, Error>) -> String {
     }
 }
 
+/// Gives an argument of `--set` the value that printed commands have, which is an alias for a secret.
+fn with_shown_setting(argument: String) -> String {
+    let setting = argument.trim_start_matches("--set=");
+    let options = squall_report::system_options().iter();
+    let mut shown = options.filter_map(|it| it.1.to_str().filter(|_| it.0 == "--set"));
+    let name = setting.split_once('=').map(|it| it.0);
+    match shown.find(|it| it.split('=').next() == name) {
+        Some(shown) => argument.replace(setting, shown),
+        None => argument,
+    }
+}
+
 /// Returns the contents of `run.json`.
 fn provenance(plan: &Plan, checked: &CheckedRun) -> Value {
     let build = build_info::current();
     let command: Vec<String> = std::env::args_os()
         .map(|argument| from_current_dir(argument.as_ref()).display().to_string())
+        .map(with_shown_setting)
         .collect();
     json!({
         "format": FORMAT,

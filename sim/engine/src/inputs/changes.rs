@@ -60,6 +60,18 @@ pub(crate) struct Changes {
     uncertain: BTreeSet<String>,
 }
 
+/// Returns whether `now` is the state `before` without its details. An earlier release recorded those
+/// for files that it did not withhold, such as `.env.test`.
+fn is_withheld_form(before: &str, now: &str) -> bool {
+    match before
+        .strip_prefix("sha256:")
+        .zip(now.strip_prefix("checksum "))
+    {
+        Some((hash, checksum)) => hash.starts_with(checksum),
+        None => now.ends_with("file") && before.starts_with(&format!("{now} of ")),
+    }
+}
+
 impl Changes {
     /// Compares the inputs that both records have. Runs do not depend on what they did not observe.
     pub(crate) fn between(old: &Record, new: &Record, scope: Scope) -> Changes {
@@ -70,7 +82,8 @@ impl Changes {
             };
             let (_, path) = Aspect::of(key);
             let name = new.files.get(path).or(old.files.get(path));
-            let differs = now != before || before == UNSETTLED || has_versions(key, before);
+            let is_same = now == before || is_withheld_form(before, now);
+            let differs = !is_same || before == UNSETTLED || has_versions(key, before);
             let [before, now] = match old.secrets.get(key).zip(new.secrets.get(key)) {
                 _ if differs => [before.clone(), now.clone()],
                 Some((old, new)) if !old.is_comparable(new) => {

@@ -1,6 +1,6 @@
 //! Replaces secrets in text and in bytes, in each encoding that they usually have.
 
-use super::names::url_password;
+use super::search::url_passwords;
 use base64::{
     Engine as _,
     engine::general_purpose::{STANDARD, STANDARD_NO_PAD},
@@ -8,6 +8,7 @@ use base64::{
 use std::{
     borrow::Cow,
     collections::BTreeMap,
+    fmt,
     ops::{Bound, Range},
 };
 
@@ -47,9 +48,29 @@ const ENCODINGS: [(&str, Encode); 7] = [
 pub struct Secrets {
     /// The whole values, the longest first. Their names are distinct.
     values: Vec<(String, String)>,
+    /// The further names of those values.
+    aliases: Vec<(String, String)>,
     pieces: BTreeMap<Vec<u8>, String>,
     /// The lines that are hidden only as a whole, because their parts are often ordinary words.
     lines: BTreeMap<Vec<u8>, String>,
+    /// Whether a piece or a line has each [`head_hash`]. It rules out most positions of a text at once.
+    heads: Vec<bool>,
+}
+
+impl fmt::Debug for Secrets {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let names = self.values.iter().map(|it| &it.0);
+        f.debug_list().entries(names).finish()
+    }
+}
+
+/// The number of bits of a [`head_hash`].
+const HEAD_BITS: u32 = 13;
+
+/// Returns a hash of the first [`LEN_MIN`] bytes.
+fn head_hash(bytes: &[u8]) -> usize {
+    let head = u32::from_le_bytes([bytes[0], bytes[1], bytes[2], bytes[3]]);
+    (head.wrapping_mul(0x9e37_79b1) >> (u32::BITS - HEAD_BITS)) as usize
 }
 
 /// Returns `text` as it appears in a query or a form.
@@ -89,44 +110,76 @@ impl Secrets {
         secrets
     }
 
+    fn add_head(&mut self, bytes: &[u8]) {
+        self.heads.resize(1 << HEAD_BITS, false);
+        self.heads[head_hash(bytes)] = true;
+    }
+
+    /// Returns the positions in `bytes` at which a secret may start.
+    fn starts(&self, bytes: &[u8]) -> impl Iterator<Item = usize> {
+        let searched = if self.is_empty() { &[] } else { bytes };
+        let heads = searched.windows(LEN_MIN).enumerate();
+        heads.filter_map(|(start, head)| self.heads[head_hash(head)].then_some(start))
+    }
+
+    /// Returns the name under which a whole value is known from now on.
+    fn add_value(&mut self, name: &str, value: &str) -> String {
+        if let Some((known, _)) = self.values.iter().find(|it| it.1 == value) {
+            self.aliases.push((name.to_string(), value.to_string()));
+            return known.clone();
+        }
+        let is_free = |name: &String| self.values.iter().all(|it| it.0 != *name);
+        let mut names = [name.to_string()]
+            .into_iter()
+            .chain((2..).map(|n| format!("{name}_{n}")));
+        let name = names.find(is_free).expect("there are endless names");
+        let index = self.values.partition_point(|it| it.1.len() >= value.len());
+        self.values.insert(index, (name.clone(), value.to_string()));
+        name
+    }
+
     fn add(&mut self, name: &str, value: &str) {
+        if value.trim().len() < LEN_MIN {
+            return;
+        }
+        let name = self.add_value(name, value.trim());
         for line in value
             .lines()
             .map(str::trim)
             .filter(|it| it.len() >= LEN_MIN)
         {
             let forms = ENCODINGS.map(|(_, encode)| encode(line));
-            let forms = forms.into_iter().chain([line.escape_debug().to_string()]);
+            // The last three are the forms in YAML's single quotes, in Compose files and in templates.
+            let forms = forms.into_iter().chain([
+                line.escape_debug().to_string(),
+                line.replace('\'', "''"),
+                line.replace('$', "$$"),
+                line.replace('{', "{{").replace('}', "}}"),
+            ]);
             let encoded = base64_forms(line).filter(|it| it.len() >= PART_LEN - 1);
             for form in forms.chain(encoded) {
-                self.lines.insert(form.into_bytes(), name.to_string());
+                self.add_head(form.as_bytes());
+                self.lines.entry(form.into_bytes()).or_insert(name.clone());
             }
-        }
-        let value = value.trim();
-        if value.len() >= LEN_MIN && self.values.iter().all(|it| it.1 != value) {
-            let is_free = |name: &String| self.values.iter().all(|it| it.0 != *name);
-            let mut names = [name.to_string()]
-                .into_iter()
-                .chain((2..).map(|n| format!("{name}_{n}")));
-            let name = names.find(is_free).expect("there are endless names");
-            let index = self.values.partition_point(|it| it.1.len() >= value.len());
-            self.values.insert(index, (name, value.to_string()));
         }
     }
 
     /// Adds a value whose longer parts are hidden too, and so is its password if it is a URL.
     pub fn add_with_parts(&mut self, name: &str, value: &str) {
         self.add(name, value);
-        url_password(value).inspect(|password| self.add(name, password));
-        let parts = value.lines().map(str::trim).chain(url_password(value));
+        let passwords = || url_passwords(value).map(|it| it.1);
+        passwords().for_each(|password| self.add(name, password));
+        let parts = value.lines().map(str::trim).chain(passwords());
         for part in parts.filter(|it| it.len() >= LEN_MIN) {
             let forms = [part.to_string(), part.escape_debug().to_string()];
             let pieces = forms
                 .iter()
                 .flat_map(|it| it.as_bytes().windows(it.len().min(PART_LEN)));
             let pieces = pieces.filter(|it| it.iter().any(|byte| !b" -=_".contains(byte)));
-            self.pieces
-                .extend(pieces.map(|it| (it.to_vec(), name.to_string())));
+            for piece in pieces {
+                self.add_head(piece);
+                self.pieces.insert(piece.to_vec(), name.to_string());
+            }
         }
     }
 
@@ -168,7 +221,8 @@ impl Secrets {
             let (name, encode) = encodings
                 .find_map(|(suffix, encode)| Some((variable.strip_suffix(suffix)?, encode)))
                 .expect("the first encoding has no suffix");
-            let (_, value) = self.values.iter().find(|it| it.0 == name).ok_or(name)?;
+            let mut known = self.values.iter().chain(&self.aliases);
+            let (_, value) = known.find(|it| it.0 == name).ok_or(name)?;
             all += &(encode(value) + rest);
         }
         Ok(all)
@@ -193,7 +247,7 @@ impl Secrets {
     /// Returns the ranges of `bytes` that overlapping pieces cover, each with a variable's name.
     fn find(&self, bytes: &[u8]) -> Vec<(Range<usize>, &str)> {
         let mut found: Vec<(Range<usize>, &str)> = Vec::new();
-        for start in (0..bytes.len()).take_while(|_| !self.is_empty()) {
+        for start in self.starts(bytes) {
             let mut ends = (start + LEN_MIN..=bytes.len().min(start + PART_LEN)).rev();
             let piece = ends.find_map(|end| Some((end, self.pieces.get(&bytes[start..end])?)));
             match (piece.max(self.line_at(bytes, start)), found.last_mut()) {
@@ -205,6 +259,34 @@ impl Secrets {
             }
         }
         found
+    }
+
+    /// Returns each line of each secret in each of its encodings, with the secret's name.
+    pub fn forms(&self) -> impl Iterator<Item = (&[u8], &str)> {
+        self.lines.iter().map(|(form, name)| (&**form, &**name))
+    }
+
+    /// Returns the range and the name of each of the [forms](Self::forms) in `bytes`. None overlap.
+    pub fn occurrences(&self, bytes: &[u8]) -> Vec<(Range<usize>, &str)> {
+        let mut found: Vec<(Range<usize>, &str)> = Vec::new();
+        for start in self.starts(bytes) {
+            if found.last().is_none_or(|last| last.0.end <= start)
+                && let Some((end, name)) = self.line_at(bytes, start)
+                && self.lines.contains_key(&bytes[start..end])
+            {
+                found.push((start..end, name));
+            }
+        }
+        found
+    }
+
+    /// Undoes [`Secrets::hide`], for matching a pattern. The result has each value in its plain form.
+    pub fn reveal<'t>(&self, shown: &'t str) -> Cow<'t, str> {
+        let mut text = Cow::from(shown);
+        for (name, value) in self.values.iter().filter(|_| shown.contains("${")) {
+            text = text.replace(&format!("${{{name}}}"), value).into();
+        }
+        text
     }
 
     /// Returns whether `bytes` contain a secret.

@@ -1,8 +1,6 @@
 //! The names and the values that mark a secret.
 
-/// The length from which any value from outside a project's shared files is hidden. Shorter ones,
-/// such as `info` or `5432`, occur in ordinary output.
-const EXTERNAL_LEN_MIN: usize = 8;
+use std::path::Path;
 
 /// The length of the shortest credential that is hidden. A shorter one is a word such as `test`.
 pub(super) const CREDENTIAL_LEN_MIN: usize = 6;
@@ -16,6 +14,13 @@ const LAST_WORDS: [&str; 3] = ["pin", "pw", "pwd"];
 
 /// The values of such names that are settings.
 const SETTINGS: &str = "disabled enabled optional required scram-sha-256";
+
+const PATH_STARTS: [&str; 9] = [
+    "./", "../", "/data", "/etc/", "/opt/", "/run/", "/tmp/", "/usr/", "/var/",
+];
+
+/// The extensions of files that hold keys.
+const KEY_EXTENSIONS: [&str; 6] = ["crt", "jks", "json", "key", "p12", "pem"];
 
 /// Returns the words of a name such as `DB_PASSWORD` or `jwtKey`, in lower case.
 fn words(name: &str) -> Vec<String> {
@@ -50,26 +55,26 @@ pub fn suggests_credential(name: &str) -> bool {
     parts.any(|it| name.contains(it)) || LAST_WORDS.iter().any(|it| name.ends_with(it))
 }
 
-/// Returns the password of a URL.
-pub(super) fn url_password(url: &str) -> Option<&str> {
-    let (user, _) = url.split_once("://")?.1.rsplit_once('@')?;
-    Some(user.split_once(':')?.1)
+/// Returns whether a file has a name such as `.env` or `.env.test`.
+pub fn is_dotenv(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default();
+    name.as_encoded_bytes().starts_with(b".env")
+}
+
+/// Returns whether a value is the path of a file, as that of `TLS_KEY` usually is.
+pub(super) fn is_path(value: &str) -> bool {
+    let extension = value.rsplit_once('.').map_or("", |it| it.1);
+    PATH_STARTS.iter().any(|it| value.starts_with(it))
+        || (value.contains('/') && KEY_EXTENSIONS.contains(&extension) && !value.contains(':'))
 }
 
 /// Returns whether a value is a token, as opposed to a word, a number, a host or a path.
-pub fn looks_generated(value: &str) -> bool {
+pub(super) fn looks_generated(value: &str) -> bool {
     let has = |is_wanted: fn(&u8) -> bool| value.as_bytes().iter().any(is_wanted);
     has(u8::is_ascii_digit)
         && has(u8::is_ascii_alphabetic)
         && !value.contains(['.', ':', ' '])
         && !value.starts_with('/')
-}
-
-/// Returns the part of a variable's value that is secret. `is_external` is false if its file is shared.
-pub fn secret_part<'v>(name: &str, value: &'v str, is_external: bool) -> Option<&'v str> {
-    let is_secret = (is_external && value.len() >= EXTERNAL_LEN_MIN) || names_credential(name);
-    let part = url_password(value).or(is_secret.then_some(value))?;
-    (part.len() >= CREDENTIAL_LEN_MIN && !is_public(part, [name])).then_some(part)
 }
 
 /// Returns whether `value` is a word such as `password`, or a part of one of `names`. Hiding it would
@@ -80,4 +85,9 @@ pub fn is_public<'n>(value: &str, names: impl IntoIterator<Item = &'n str>) -> b
     ENDS.contains(&value)
         || SETTINGS.split(' ').any(|it| it == value)
         || names.any(|it| it.contains(&value))
+}
+
+/// Returns whether a setting is a number of things, as in `MAX_KEYS=1000000`.
+pub(super) fn is_count(name: &str, value: &str) -> bool {
+    name.ends_with(['s', 'S']) && value.bytes().all(|it| it.is_ascii_digit())
 }

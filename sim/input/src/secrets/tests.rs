@@ -45,7 +45,7 @@ fn a_credential_is_found_as_a_whole() {
             "{name}"
         );
     }
-    let header = find_in_variable("Authorization", "Basic ann:dummy:4");
+    let header = find_in_setting("Authorization", "Basic ann:dummy:4");
     assert_eq!(values(header), ["dummy:4"]);
 }
 
@@ -63,7 +63,88 @@ fn settings_and_data_are_not_credentials() {
     assert_eq!(find_in_arguments(&arguments), []);
     let text = "{\"key\": \"user-17\", \"author\": \"someone\"}\nkey_file = my-key.pem\n# the token expires soon";
     assert_eq!(find_in_text(text), []);
-    assert_eq!(secret_part("PWD", "/home/app", false), None);
+    for (name, value) in [
+        ("PWD", "/home/app"),
+        ("TLS_KEY", "certs/server.pem"),
+        ("MAX_KEYS", "1000000"),
+        ("POSTGRES_PASSWORD", "postgres"),
+        ("REGION", "eu-central-1"),
+        ("HOST", "localhost"),
+        ("URL", "http://registry:8080/@scope/package"),
+        ("DSN", "host=db user=someone sslmode=require"),
+        ("IMAGE", "registry/app:stable@sha256:0a1b"),
+        ("SENDER", "mailto:someone@example.org"),
+        ("CODEC", "org.example.Http2ConnectionHandlerFactory"),
+    ] {
+        assert_eq!(find_in_variable(name, value), [], "{name}");
+    }
+}
+
+#[test]
+fn only_the_credentials_inside_a_value_are_hidden() {
+    for template in [
+        "host=db password=# dbname=app",
+        "password=# host=db",
+        "host=db password = '#' user=app",
+        "postgres://app:#@db:5432/app?sslmode=disable",
+        "redis://:#@cache",
+        "https://x-access-token:#@example.org/repository",
+        "amqp://app@one,amqp://app:#@two",
+        "jdbc:postgresql://db/app?user=app&password=#&ssl=true",
+        "jdbc:sqlserver://db;user=app;password=#;encrypt=true",
+        "jdbc:oracle:thin:app/#@db:1521:app",
+        "app:#@tcp(db:3306)/app",
+        "Server=db;Password=#;User Id=app",
+        "Driver={SQL};UID=app;PWD={#};",
+        "Pwd=#;Uid=app",
+        "AccountName=app;AccountKey=#;EndpointSuffix=example.org",
+        "https://example.org/?key=#&sig=#",
+        "-Ddb.password=# -ea",
+        "-Xmx1g -Ddb.password=# -ea",
+        "--user app --password # --verbose",
+        r##"{"user": "app", "password": "#"}"##,
+        "tenant=one,Authorization=Bearer #,region=two",
+    ] {
+        for secret in ["dummy-1", "du/mmy+2==", "only%21letters"] {
+            let value = template.replace('#', secret);
+            let found = find_in_variable("SETTING", &value);
+            let mut hidden = Secrets::of_values(&found).masked(value.as_bytes()).to_vec();
+            hidden.dedup_by(|next, last| *next == b'*' && *last == b'*');
+            let hidden = String::from_utf8(hidden).unwrap();
+            assert_eq!(hidden, template.replace('#', "*"), "{value}");
+        }
+    }
+}
+
+#[test]
+fn a_value_is_found_in_each_form_that_a_program_may_read() {
+    let token = "T0kenT0kenT0kenT0kenT0ken";
+    for (value, expected) in [
+        ("db://app:dummy%2F1@db", &["dummy%2F1", "dummy/1"][..]),
+        ("Server=db;Password=a b c d;Uid=app", &["a b c d"]),
+        ("/?password=dummy1&ssl", &["dummy1&ssl", "dummy1"]),
+        ("/?password=dummy'1&a=1", &["dummy'1"]),
+        ("sk_dummy1dummy2", &["sk_dummy1dummy2"]),
+        (&format!("https://example.org/hooks/{token}"), &[token]),
+    ] {
+        assert_eq!(values(find_in_variable("A", value)), expected, "{value}");
+    }
+    let whole = values(find_in_variable("AUTH", "Bearer dummy-1"));
+    assert_eq!(whole, ["Bearer dummy-1", "dummy-1"]);
+    assert_eq!(
+        values(find_in_private_variable("A", "any text")),
+        ["any text"]
+    );
+}
+
+#[test]
+fn a_value_has_all_its_names_and_a_name_one_value() {
+    let all = [("DSN", "dummy-1"), ("A", "dummy-1"), ("DSN", "dummy-2")];
+    let secrets = Secrets::of_values(&all.map(|it| (it.0.to_string(), it.1.to_string())));
+    assert_eq!(secrets.from_variables("${env.A}"), Ok("dummy-1".into()));
+    let shown = secrets.hide("dummy-1 dummy-2 ${B}");
+    assert_eq!(shown, "${DSN} ${DSN_2} ${B}");
+    assert_eq!(secrets.reveal(&shown), "dummy-1 dummy-2 ${B}");
 }
 
 #[test]

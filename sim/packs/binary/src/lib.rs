@@ -19,6 +19,7 @@ mod file;
 mod inputs;
 mod needs;
 mod nodes;
+mod omitted_secrets;
 mod output;
 mod pack;
 mod standalone;
@@ -39,5 +40,6 @@ pub use nodes::{
     images::{image_problems, is_path as is_image_path, load as load_image},
     programs::Overrides,
 };
+pub use omitted_secrets::OmittedSecrets;
 pub use pack::BinaryPack;
 pub use standalone::{HiddenSecrets, SCRIPT, Standalone, Violation};

@@ -83,6 +83,7 @@ impl Standalone {
         (data["intercept"], data["pair"]) = (json!(steps.intercepted), symptom.pair.clone());
         data["simulated"] = json!(symptom.simulated);
         let (mut nodes, mut commands) = (programs.nodes(&steps.events)?, programs.commands()?);
+        let omitted_files = secrets::omit_dotenv_files(&mut nodes);
         let secrets = HiddenSecrets::find(file, &json!([nodes, commands, data]));
         let scripts = programs.scripts(&json!([nodes, commands]));
         for value in [&mut nodes, &mut commands, &mut data] {
@@ -90,7 +91,7 @@ impl Standalone {
         }
         let mut notes = steps.notes.clone();
         notes.extend(operations.omitted());
-        notes.extend(secrets.notes());
+        notes.extend(secrets.notes().chain(omitted_files));
         let control = match symptom.pair {
             Json::Null => steps.control(),
             _ => "concurrency",

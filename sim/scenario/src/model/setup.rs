@@ -153,6 +153,11 @@ impl Spec {
         &self.params
     }
 
+    /// Returns the text of this scenario's file, with an alias in place of each secret parameter.
+    pub fn without_secret_params(&self, source: &str) -> String {
+        self.profile.allowed_params().with_aliases(source)
+    }
+
     /// Returns the name, the value and the default of each parameter that a search may draw, unless
     /// it has its default.
     pub fn varied_params(&self) -> Vec<[&str; 3]> {

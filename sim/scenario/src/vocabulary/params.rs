@@ -1,8 +1,12 @@
 //! The parameters of a system.
 
 use crate::yaml::suggest;
+use squall_collections::DynSort;
 use squall_input::excerpt;
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 /// The value of each parameter, by name.
 pub type Params = BTreeMap<String, String>;
@@ -13,13 +17,28 @@ pub struct AllowedParams {
     values: BTreeMap<String, Vec<String>>,
     /// The parameters that a search draws.
     varied: BTreeSet<String>,
+    /// The secret values. Each is among `values` only by its alias.
+    hidden: Vec<HiddenValue>,
+}
+
+#[derive(Clone)]
+struct HiddenValue {
+    param: String,
+    alias: String,
+    value: String,
+}
+
+impl std::fmt::Debug for HiddenValue {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}={}", self.param, self.alias)
+    }
 }
 
 impl FromIterator<(String, Vec<String>)> for AllowedParams {
     fn from_iter<I: IntoIterator<Item = (String, Vec<String>)>>(all: I) -> Self {
         AllowedParams {
             values: all.into_iter().collect(),
-            varied: BTreeSet::new(),
+            ..AllowedParams::default()
         }
     }
 }
@@ -29,6 +48,44 @@ impl AllowedParams {
     pub fn varying(self, names: impl IntoIterator<Item = String>) -> AllowedParams {
         let varied = names.into_iter().collect();
         AllowedParams { varied, ..self }
+    }
+
+    /// Replaces each value for which `is_secret` holds with an alias that gives its position, such as
+    /// `hidden-1`. Plans and reports then have only the alias. It receives the name and the value.
+    #[must_use]
+    pub fn hiding(mut self, is_secret: &dyn Fn(&str, &str) -> bool) -> AllowedParams {
+        for (param, values) in &mut self.values {
+            for (value, number) in values.iter_mut().zip(1u32..) {
+                if is_secret(param, value) {
+                    let alias = format!("hidden-{number}");
+                    self.hidden.push(HiddenValue {
+                        param: param.clone(),
+                        value: std::mem::replace(value, alias.clone()),
+                        alias,
+                    });
+                }
+            }
+        }
+        self
+    }
+
+    /// Returns `params` with the value in place of each alias.
+    pub fn revealed(&self, params: &Params) -> Params {
+        let mut all = params.clone();
+        for hidden in &self.hidden {
+            if params.get(&hidden.param) == Some(&hidden.alias) {
+                all.insert(hidden.param.clone(), hidden.value.clone());
+            }
+        }
+        all
+    }
+
+    /// Replaces each secret value in the text of a scenario with its alias.
+    pub(crate) fn with_aliases(&self, source: &str) -> String {
+        let mut hidden = Vec::from_iter(&self.hidden);
+        hidden.dyn_sort_by_key(|it| Reverse(it.value.len()));
+        let replace = |text: String, it: &HiddenValue| text.replace(&it.value, &it.alias);
+        hidden.into_iter().fold(source.to_string(), replace)
     }
 
     /// Returns each parameter that a search draws, with its default and its other values.
@@ -66,7 +123,7 @@ impl AllowedParams {
         Ok(allowed)
     }
 
-    /// Returns `value` as the system file spells it, which may differ in case.
+    /// Returns `value` as the system file spells it, which may differ in case, or else its alias.
     ///
     /// # Errors
     /// Returns a message and the fix if the parameter `name` is unknown or cannot have that value.
@@ -94,6 +151,10 @@ impl AllowedParams {
         other_fix: &str,
     ) -> Result<String, (String, String)> {
         let allowed = self.require(name)?;
+        let mut hidden = self.hidden.iter();
+        if let Some(hidden) = hidden.find(|it| it.param == name && it.value == value) {
+            return Ok(hidden.alias.clone());
+        }
         let mut matching = Vec::from_iter(
             allowed
                 .iter()

@@ -1,7 +1,10 @@
 //! Errors in a file, shown with their source lines.
 
 use squall_collections::DynSort;
-use squall_input::{escape, needs_escape};
+use squall_input::{
+    escape, needs_escape,
+    secrets::{Secrets, find_in_text, is_token},
+};
 use std::{collections::BTreeSet, fmt};
 
 /// The location of a value in a source file.
@@ -86,11 +89,39 @@ impl Diagnostics {
         // An error inside an anchored value is found once for each alias.
         let mut seen = BTreeSet::new();
         all.retain(|error| seen.insert((error.position(), error.message.clone())));
-        Diagnostics {
+        let diagnostics = Diagnostics {
             name: name.to_string(),
             source: source.to_string(),
             all,
+        };
+        // The file may not even be YAML, so only its text can show what is secret.
+        let is_in_word = |it: char| it.is_ascii_alphanumeric() || "+/_-".contains(it);
+        let variables = source.lines().filter_map(|line| {
+            let (name, value) = line.split_once([':', '='])?;
+            (!name.contains(char::is_lowercase)).then_some(value)
+        });
+        let words = variables.flat_map(|value| value.split(|it| !is_in_word(it)));
+        let tokens = words.filter(|it| is_token(it));
+        let mut found = find_in_text(source);
+        found.extend(tokens.map(|it| ("token".to_string(), it.to_string())));
+        diagnostics.hiding(&found)
+    }
+
+    /// Hides these values, each of which follows its name, in the messages and the quoted lines.
+    #[must_use]
+    pub fn hiding(mut self, values: &[(String, String)]) -> Diagnostics {
+        let secrets = Secrets::of_values(values);
+        self.source = String::from_utf8_lossy(&secrets.masked(self.source.as_bytes())).into();
+        // A message has only an excerpt of a long value, which may end within a secret.
+        let hide = |text: &str| {
+            let parts = text.split('…').map(|part| secrets.hide(part));
+            Vec::from_iter(parts).join("…")
+        };
+        for error in &mut self.all {
+            error.message = hide(&error.message);
+            error.help = error.help.as_deref().map(hide);
         }
+        self
     }
 }
 

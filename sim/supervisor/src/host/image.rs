@@ -105,6 +105,9 @@ pub struct Image {
     /// The directory of each unpacked container image, by its reference.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) containers: BTreeMap<String, PathBuf>,
+    /// The project's `.env*` files. Earlier releases did not list them.
+    #[serde(default)]
+    pub(super) dotenv_files: Option<Vec<PathBuf>>,
 }
 
 impl Image {

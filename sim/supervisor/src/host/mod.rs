@@ -157,10 +157,37 @@ fn names_in(dir: &Path) -> io::Result<Vec<String>> {
 
 /// Opens a file for reading. Only this makes its contents part of a recording.
 pub fn open(path: &Path) -> io::Result<File> {
+    let Some(tree) = active() else {
+        return File::open(path);
+    };
+    let (real, _) = tree.resolve(path, Last::Followed)?;
+    // An archive of an earlier release may have such a file.
+    let is_archived = REPLICA.get().is_some_and(|it| it.copy_of(&real).is_some());
+    if withheld::is_withheld(real.as_ref()) && !is_archived {
+        open_original(real.as_ref())
+    } else {
+        Ok(tree.open(&real)?)
+    }
+}
+
+/// Opens a file of the real host by its canonical path, even if an image has replaced the host. If
+/// the file is no longer there, it is sought from the current directory. No recording gets it.
+pub fn open_original(path: &Path) -> io::Result<File> {
     match active() {
-        Some(tree) => withheld::open(tree, &tree.resolve(path, Last::Followed)?.0),
+        Some(tree) => withheld::open(path, tree.current_dir()),
         None => File::open(path),
     }
+}
+
+/// Returns the canonical paths of the project's `.env*` files, and withholds them. `search` finds them
+/// on the real host, so that a recording has only its result, and not every name that it has passed.
+pub fn dotenv_files(search: &dyn Fn() -> Vec<PathBuf>) -> Vec<PathBuf> {
+    let paths = REPLICA.get().map_or_else(search, Replica::dotenv_files);
+    if let Some(recorder) = RECORDER.get() {
+        recorder.set_dotenv_files(&paths);
+    }
+    paths.iter().cloned().for_each(withheld::withhold);
+    paths
 }
 
 /// Returns the contents of a file.

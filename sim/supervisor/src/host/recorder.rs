@@ -4,6 +4,7 @@ use super::{
     image::{Entry, Image},
     names_in,
     tree::{Failure, Tree, text_of},
+    withheld::is_withheld,
 };
 use std::{
     fs::{self, File},
@@ -27,11 +28,18 @@ impl Recorder {
     }
 
     pub(super) fn image(&self) -> Image {
-        self.lock().clone()
+        let mut image = self.lock().clone();
+        // A file may have been opened before it was known to have secrets.
+        image.opened.retain(|path| !is_withheld(path.as_ref()));
+        image
     }
 
     pub(super) fn add_container(&self, key: &str, dir: &Path) {
         self.lock().containers.insert(key.into(), dir.into());
+    }
+
+    pub(super) fn set_dotenv_files(&self, paths: &[PathBuf]) {
+        self.lock().dotenv_files = Some(paths.to_vec());
     }
 
     fn lock(&self) -> MutexGuard<'_, Image> {

@@ -4,6 +4,7 @@ use super::{
     image::{Entry, Image},
     tree::{ENOENT, Failure, Tree},
 };
+use squall_input::secrets::is_dotenv;
 use std::{
     fs::{self, File, Permissions},
     io,
@@ -48,7 +49,13 @@ impl Replica {
         self.image.containers.get(key).cloned()
     }
 
-    fn copy_of(&self, path: &str) -> Option<PathBuf> {
+    pub(super) fn dotenv_files(&self) -> Vec<PathBuf> {
+        let observed = self.image.entries.keys().map(PathBuf::from);
+        let of_earlier_release = || observed.filter(|it| is_dotenv(it)).collect();
+        (self.image.dotenv_files.clone()).unwrap_or_else(of_earlier_release)
+    }
+
+    pub(super) fn copy_of(&self, path: &str) -> Option<PathBuf> {
         self.image.file(path).map(|_| self.root.join(&path[1..]))
     }
 

@@ -1,6 +1,7 @@
 //! Keeps the contents of files with secrets out of recordings.
 
-use super::tree::Tree;
+use squall_input::secrets::is_dotenv;
+use squall_machine::{AbortKind, Process};
 use std::{
     collections::BTreeSet,
     fs::File,
@@ -25,28 +26,31 @@ pub fn withheld_files() -> Vec<PathBuf> {
     all.iter().cloned().collect()
 }
 
-/// Opens the file at a canonical path of `tree`. A withheld file that is no longer there is sought
-/// from the current directory.
-pub(super) fn open(tree: &dyn Tree, path: &str) -> io::Result<File> {
-    if !WITHHELD
-        .read()
-        .unwrap_or_else(PoisonError::into_inner)
-        .contains(Path::new(path))
-    {
-        return Ok(tree.open(path)?);
-    }
-    let mut bases = tree.current_dir().ancestors();
-    let nearby = bases
-        .find_map(|it| Path::new(path).strip_prefix(it).ok())
-        .unwrap_or(path.as_ref());
-    if Path::new(path).exists() {
+/// Returns whether no archive may have the file at this canonical path.
+pub(crate) fn is_withheld(path: &Path) -> bool {
+    let all = WITHHELD.read().unwrap_or_else(PoisonError::into_inner);
+    is_dotenv(path) || all.contains(path)
+}
+
+/// Opens the real file at a canonical path. One that is no longer there is sought from the current
+/// directory, as if that were `original_dir`. Aborts the current run if it is missing, because the
+/// program would otherwise do something else than it did.
+pub(super) fn open(path: &Path, original_dir: &Path) -> io::Result<File> {
+    if path.exists() {
         return File::open(path);
     }
+    let mut bases = original_dir.ancestors();
+    let nearby = bases.find_map(|it| path.strip_prefix(it).ok());
+    let nearby = nearby.unwrap_or(path);
     File::open(nearby).map_err(|error| {
         let help = format!(
             "an archive omits this file, which may have secrets: copy it to ./{}",
             nearby.display()
         );
+        if let Some(process) = Process::running() {
+            let reason = format!("the program reads {}, but {help}", path.display());
+            process.abort_run(AbortKind::MissingFile, &reason);
+        }
         io::Error::new(error.kind(), help)
     })
 }

@@ -9,13 +9,18 @@ use crate::{
 use clap::builder::NonEmptyStringValueParser;
 use squall_engine::{
     Error, Exit, Systems, interrupt,
+    process::this_program,
     sweep::{SweepEvent, SweepOptions},
     test_command::{ProgramOutcome, SuiteOutcome, TestCommand, TestFiles, TestRun},
 };
-use squall_input::units;
+use squall_input::{secrets::find_in_variable, units};
 use squall_report::{Format, combined_junit, tests_junit};
 use squall_scenario::CrashStates;
-use std::{path::PathBuf, time::Duration};
+use std::{
+    os::unix::process::CommandExt,
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 const CRASHES: &str = "Power losses";
 const DEFAULT_BUDGET: Duration = Duration::from_secs(60);
@@ -172,7 +177,35 @@ impl Args {
     }
 }
 
+/// Restarts this program with each secret of an `--env NAME=VALUE` in its environment, and with only
+/// the name among its arguments. Runs inherit such a variable, so that no file stores its value.
+fn move_secrets_to_environment(variables: &[(String, String)]) -> Result<(), Error> {
+    let mut arguments = Vec::from_iter(std::env::args_os().skip(1));
+    let (mut command, mut has_secret) = (this_program(), false);
+    for (name, value) in variables {
+        if find_in_variable(name, value).is_empty() {
+            continue;
+        }
+        for argument in arguments.iter_mut().take_while(|it| *it != "--") {
+            for prefix in ["", "--env="] {
+                if *argument == *format!("{prefix}{name}={value}") {
+                    *argument = format!("{prefix}{name}").into();
+                    has_secret = true;
+                    command.env(name, value);
+                }
+            }
+        }
+    }
+    if has_secret {
+        return Err(Error::io(Path::new("squall"))(
+            command.args(arguments).exec(),
+        ));
+    }
+    Ok(())
+}
+
 pub(crate) fn run(args: &Args, builtin: &Systems) -> Result<Exit, Error> {
+    move_secrets_to_environment(&args.env)?;
     let write_problem = |text: &str| args.junit.write(|| Ok(combined_junit(&[incomplete(text)])));
     write_problem("the test did not finish")?;
     let suite = search(args, builtin).or_else(|it| write_problem(&it.to_string()).and(Err(it)))?;

@@ -121,11 +121,12 @@ fn add_service_files(
 }
 
 fn reject_secrets(files: &Files, extras: &JobExtras) -> Result<(), Error> {
-    let is_secret = |path: &&PathBuf| {
-        path.canonicalize()
-            .is_ok_and(|real| extras.secret_files.contains(&real))
+    let is_secret = |(path, text): &(&PathBuf, &String)| {
+        squall_input::secrets::is_dotenv(path)
+            || extras.secrets.are_in(text.as_bytes())
+            || (path.canonicalize()).is_ok_and(|real| extras.secret_files.contains(&real))
     };
-    match files.keys().find(is_secret) {
+    match files.iter().find(is_secret).map(|it| it.0) {
         Some(path) => Err(Error::Usage(format!(
             "the job's ConfigMap must not hold {}, which may have secrets. Pass --repository URL \
              or --image NAME",

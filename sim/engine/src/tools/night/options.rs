@@ -130,6 +130,8 @@ pub struct JobExtras {
     pub image_commands: Vec<(String, String)>,
     /// The canonical paths of the files that may have secrets, which no job file may contain.
     pub secret_files: Vec<PathBuf>,
+    /// The values that no job file may contain.
+    pub secrets: squall_input::secrets::Secrets,
     /// The Debian packages to install on a new machine.
     pub packages: Vec<String>,
     /// The shell commands that build or install the service, from the system file's directory.

@@ -110,7 +110,8 @@ impl CommandPrograms {
         context: CommandHostContext,
     ) -> Box<dyn CommandHost> {
         let topology = Topology::current(document);
-        let values = with_params(topology.client_values(&document.peers), &context.params);
+        let params = document.revealed(&context.params);
+        let values = with_params(topology.client_values(&document.peers), &params);
         let commands = self.all.iter().map(|(name, it, launch)| {
             let invocation = Invocation::new(
                 format!("command `{name}`"),

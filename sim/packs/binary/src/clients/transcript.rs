@@ -107,7 +107,7 @@ impl Transcript {
         if stream == OutputStream::Stderr {
             observer(0, ProcessEvent::ErrorLine(line));
         }
-        current.has_outage_line |= outages.iter().any(|it| it.0.is_match(line));
+        current.has_outage_line |= outages.iter().any(|it| it.matches_shown(line));
         let now = Process::running().map(|it| it.run_time());
         let output = current.report.push(line, now);
         let line = output.as_deref().unwrap_or(line);

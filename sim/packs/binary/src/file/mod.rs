@@ -10,7 +10,7 @@ pub(crate) use squall_system_file::*;
 pub use test_files::test_files;
 
 use crate::error::Error;
-use squall_input::bounded::read_past;
+use squall_input::{bounded::read_past, secrets::Found};
 use squall_scenario::Params;
 use squall_scenario::yaml::SOURCE_MAX;
 use std::path::{Path, PathBuf};
@@ -22,8 +22,7 @@ pub struct SystemFile {
     /// The directory to which the file's paths are relative.
     pub(crate) dir: PathBuf,
     pub(crate) param_overrides: Params,
-    /// The secrets of the `.env` file in that directory.
-    dotenv: Vec<(String, String)>,
+    secrets: Found,
 }
 
 impl SystemFile {
@@ -49,23 +48,27 @@ impl SystemFile {
     /// Returns all errors in the text, each with its location.
     pub fn parse(path: &Path, source: &str) -> Result<SystemFile, Error> {
         let (name, dir) = (path.display().to_string(), path.parent().unwrap_or(path));
-        let document = parse(&name, dir, source)?;
-        let mut dotenv = Document::dotenv_secrets(dir);
-        // Hiding a password such as `postgres` would garble every text about that program.
-        let is_word = |value: &str| value.bytes().all(|it| it.is_ascii_lowercase());
-        let has_compose = document.compose_inputs().next().is_some();
-        dotenv.retain(|(_, it)| !(is_word(it) && (has_compose || source.contains(it))));
+        let (document, secrets) = parse(&name, dir, source)?;
         Ok(SystemFile {
             document,
             dir: dir.to_path_buf(),
             param_overrides: Params::new(),
-            dotenv,
+            secrets,
         })
     }
 
     /// Returns the name and the text of each value that must not be recorded.
-    pub(crate) fn secrets(&self) -> impl Iterator<Item = &(String, String)> {
-        self.document.secrets().chain(&self.dotenv)
+    pub fn secrets(&self) -> impl Iterator<Item = &(String, String)> {
+        self.secrets.iter()
+    }
+
+    /// Returns `value` as plans and reports have it, which is an alias if it is a secret one of the
+    /// parameter `name`.
+    pub fn shown_param(&self, name: &str, value: &str) -> String {
+        let allowed = self.document.allowed_params();
+        let selected = allowed.select(name, value).ok();
+        let alias = selected.filter(|it| !it.eq_ignore_ascii_case(value));
+        alias.unwrap_or_else(|| value.to_string())
     }
 
     /// Gives a parameter this value in all scenarios and plans, as `--set` does.

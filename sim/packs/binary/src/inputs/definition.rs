@@ -32,7 +32,7 @@ impl Definition {
         let inherited = (inherited.flat_map(|it| &it.0))
             .map(|name| (name.0.clone(), env::var(&name.0).unwrap_or_default()));
         let mut secrets = BTreeMap::<_, Sha256>::new();
-        for (name, value) in file.document.secrets().cloned().chain(inherited) {
+        for (name, value) in file.document.service_secrets().cloned().chain(inherited) {
             // Services may give one name different values.
             let hash = secrets.entry(format!("${name}")).or_default();
             hash.update(Sha256::digest(value));

@@ -163,7 +163,7 @@ impl Launcher {
         };
         let values = with_params(
             topology.node_values(&own, &kind.peers, &boot),
-            node.params(),
+            &self.document.revealed(node.params()),
         );
         if kind.is_cache && lifecycle.discard_suspect_data() {
             node.reporter

@@ -285,7 +285,7 @@ impl<'a> Operations<'a> {
         };
         let mut values = Fields(all.clone());
         values.0["request_id"] = format!("{}-{}", operation.client, operation.id.0).into();
-        for (name, value) in self.plan.params() {
+        for (name, value) in document.revealed(self.plan.params()) {
             values.0[format!("param.{name}")] = value.as_str().into();
         }
         let mut render = |name: String, template, op| {

@@ -16,6 +16,7 @@ use crate::{
 };
 use serde_json::{Map, Value as Json, json};
 use squall_history::NodeId;
+use squall_input::secrets::is_dotenv;
 use squall_scenario::{CommandSpec, Placement, Plan};
 use squall_supervisor::{Program, host};
 use std::{
@@ -185,7 +186,7 @@ impl<'a> Programs<'a> {
             members: &[],
         };
         let values = (self.topology).node_values(node, &self.kind(node.id).peers, &boot);
-        with_params(values, self.plan.params())
+        with_params(values, &self.document().revealed(self.plan.params()))
     }
 
     /// Returns the arguments of each `Node`, with those of its events that the steps need.
@@ -224,7 +225,7 @@ impl<'a> Programs<'a> {
     pub(super) fn commands(&self) -> Result<Json, String> {
         let (document, mut all) = (self.document(), Map::new());
         let values = self.topology.client_values(&document.peers);
-        let values = with_params(values, self.plan.params());
+        let values = with_params(values, &document.revealed(self.plan.params()));
         if let Some(client) = &document.client {
             let launch = client_program(self.file, &client.binary, &client.mounts)?;
             let program = launch.with(&client.args.0, &client.env.0, &values);
@@ -265,7 +266,8 @@ impl<'a> Programs<'a> {
         let script = |name: &str| {
             let path = self.dir.join(name);
             let is_small = host::metadata(&path).ok()?.size <= SCRIPT_SIZE_MAX;
-            (is_small && !name.starts_with('/') && !name.contains("..")).then_some(())?;
+            (is_small && !is_dotenv(&path) && !name.starts_with('/') && !name.contains(".."))
+                .then_some(())?;
             let text = host::read_to_string(&path).ok()?;
             let extension = path.extension().unwrap_or_default();
             let is_script = SCRIPT_EXTENSIONS.iter().any(|it| extension == *it);

@@ -6,8 +6,10 @@ use super::python::visit;
 use crate::SystemFile;
 use serde_json::Value as Json;
 use squall_input::secrets::{
-    ESCAPED_VARIABLE, Secrets, find_in_arguments, find_in_text, find_in_variable, is_public,
+    ESCAPED_VARIABLE, Secrets, find_in_arguments, find_in_setting, find_in_text, find_in_variable,
+    is_dotenv, is_public,
 };
+use std::collections::BTreeSet;
 
 /// The suffix of each encoding in a plan, and that of the encoding which a script uses for it.
 const SUFFIXES: [(&str, &str); 7] = [
@@ -33,8 +35,21 @@ fn whole_file(name: &str, text: &str) -> Vec<(String, String)> {
     if text.trim().contains(char::is_whitespace) {
         vec![]
     } else {
-        find_in_variable(name.rsplit('/').next().unwrap_or(name), text.trim())
+        find_in_setting(name.rsplit('/').next().unwrap_or(name), text.trim())
     }
+}
+
+/// Replaces the contents of each `.env*` file of `nodes` with a marker, and returns a note for each.
+pub(super) fn omit_dotenv_files(nodes: &mut Json) -> BTreeSet<String> {
+    let nodes = nodes.as_array_mut().into_iter().flatten();
+    let files = nodes.filter_map(|node| node.get_mut("files")?.as_object_mut());
+    let omit = |(path, contents): (&String, &mut Json)| {
+        let name = format!("FILE_{}", marker_name(path));
+        *contents = format!("<secret:{name}>").into();
+        format!("the file {path} is left out. Set RIG_{name} to its contents")
+    };
+    let dotenv = files.flatten().filter(|it| is_dotenv(it.0.as_ref()));
+    dotenv.map(omit).collect()
 }
 
 /// The names and the values of the credentials that an export leaves out.
@@ -50,8 +65,10 @@ impl HiddenSecrets {
                     .iter()
                     .filter_map(|(name, it)| Some((name, it.as_str()?)));
                 found.extend(texts.flat_map(|(name, text)| match key {
+                    "files" if is_dotenv(name.as_ref()) => vec![],
                     "files" => [find_in_text(text), whole_file(name, text)].concat(),
-                    _ => find_in_variable(name, text),
+                    "env" => find_in_variable(name, text),
+                    _ => find_in_setting(name, text),
                 }));
             }
             ("args", Json::Array(all)) => {

@@ -6,6 +6,7 @@ use crate::{
     system_file::SystemOptions,
 };
 use indicatif::HumanBytes;
+use squall_binary::OmittedSecrets;
 use squall_engine::{
     Error, Exit, Systems,
     artifacts::SavedRun,
@@ -35,15 +36,23 @@ pub(super) fn run(args: &Args, options: &SystemOptions, builtin: &Systems) -> Re
     let systems = options.apply(builtin, true)?;
     options.warn_about_host();
     let results = Results::of(&args.plan, &systems)?;
+    let file = options.file()?.expect("a system file is given");
+    let image = host::recorded();
     let manifest = Manifest {
-        options: options.clone(),
-        host: host::recorded(),
+        options: options.without_secrets(&file),
+        secrets: OmittedSecrets::find(&file, &image).map_err(Error::io(&args.plan))?,
+        host: image,
     };
     print_files(&manifest.host);
+    for name in manifest.secrets.names() {
+        let name = squall_input::escape(name);
+        eprintln!("note: the secret {name} is left out, so a replay must supply it");
+    }
     if args.dry_run {
         return Ok(Exit::Ok);
     }
-    let files = manifest.host.files().map(|(path, _)| path.into());
+    let files = manifest.host.files();
+    let files = files.map(|(path, _)| (path.into(), manifest.secrets.ranges_of(path)));
     let programs = Programs::new(&manifest, files.collect())?;
     let path = portable::export(&saved, &programs, args.out.as_deref(), &results, |draft| {
         let (systems, _files) = archive::enter(draft, &SystemOptions::default(), builtin)?;

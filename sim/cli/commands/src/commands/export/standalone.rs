@@ -3,7 +3,7 @@
 use crate::{commands::replay, system_file::SystemOptions};
 use squall_binary::{Overrides, SCRIPT, Standalone, SystemFile, Violation};
 use squall_engine::{Error, Exit, Systems, artifacts::SavedRun, replay::FileView, run::CheckedRun};
-use squall_input::atomic;
+use squall_input::{atomic, secrets::is_dotenv};
 use squall_report::{Cause, CommandLine, FailureSummary};
 use squall_scenario::Plan;
 use std::{fs, path::Path};
@@ -136,7 +136,7 @@ fn remove_secrets(dir: &Path, export: &Standalone) -> std::io::Result<()> {
         let (path, kind) = (entry.path(), entry.file_type()?);
         if kind.is_dir() {
             remove_secrets(&path, export)?;
-        } else if kind.is_file() && export.secrets.are_in(&fs::read(&path)?) {
+        } else if kind.is_file() && (is_dotenv(&path) || export.secrets.are_in(&fs::read(&path)?)) {
             fs::remove_file(path)?;
         }
     }

@@ -12,7 +12,7 @@ use crate::search::{
     test_command::{options::TestCommand, toolchain::Program},
 };
 use squall_collections::Collect;
-use squall_input::secrets::suggests_credential;
+use squall_input::secrets::{find_in_text, find_in_variable, suggests_credential};
 use std::{
     collections::{BTreeMap, BTreeSet},
     env,
@@ -72,7 +72,8 @@ pub(super) fn may_be_secret(name: &str, value: &str) -> bool {
         .iter()
         .any(|switch| switch.eq_ignore_ascii_case(value))
         || (value.len() <= DIGITS_MAX && value.bytes().all(|byte| byte.is_ascii_digit()));
-    let is_plain = is_among(name, PLAIN_SETTINGS)
+    let has_credential = !find_in_text(value).is_empty();
+    let is_plain = (is_among(name, PLAIN_SETTINGS) && !has_credential)
         || is_among(name, PLAIN)
         || (is_switch && !suggests_credential(name));
     !is_plain && env::var(name).is_ok_and(|inherited| inherited == value)
@@ -82,8 +83,8 @@ pub(super) fn may_be_secret(name: &str, value: &str) -> bool {
 /// stores them.
 pub(super) fn withhold_credentials(program: &mut Program, command: &TestCommand) {
     let is_secret = |name: &String, value: &mut String| {
-        !is_among(name, "CARGO_PKG_* *_BIN_EXE_*")
-            && (suggests_credential(name) || (value.contains("://") && value.contains('@')))
+        !is_among(name, "CARGO_*_NAME CARGO_PKG_* *_BIN_EXE_*")
+            && (suggests_credential(name) || !find_in_variable(name, value).is_empty())
     };
     for (name, _) in program.env.extract_if(.., is_secret) {
         let note =

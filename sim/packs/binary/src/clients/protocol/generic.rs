@@ -17,6 +17,7 @@ use serde_yaml::Mapping;
 use squall_env::{Env, real::TokioEnv};
 use squall_generic::{Request, WorkloadSpec, is_placeholder};
 use squall_history::{Dependency, Failure, Op, Outcome};
+use squall_input::secrets::Secrets;
 use squall_run::{
     BoxFuture, Client, ClientContext, RealContext, SimEnv, Transport,
     router::{Router, RouterConfig},
@@ -105,7 +106,7 @@ impl GenericTransport {
     fn real_params(&self) -> Params {
         let mut params = self.file.document.allowed_params().defaults();
         params.extend(self.file.param_overrides.clone());
-        params
+        self.file.document.revealed(&params)
     }
 
     fn router<E: Env>(
@@ -126,6 +127,7 @@ impl GenericTransport {
             client,
             topology,
             why_unsupported,
+            secrets: Secrets::of_values(self.file.secrets()),
         };
         Box::new(Router::<E, _>::new(config, sender))
     }
@@ -176,7 +178,7 @@ impl Transport for GenericTransport {
     }
 
     fn client(&self, context: ClientContext) -> Box<dyn Client> {
-        let params = &context.params;
+        let params = &self.file.document.revealed(&context.params);
         if let Some(http) = &self.http {
             let topology = Topology::current(&self.file.document);
             let net = Network::Simulated(context.net.clone(), topology.aliases());

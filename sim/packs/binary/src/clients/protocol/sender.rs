@@ -3,6 +3,7 @@
 use crate::file::{NodeInfo, Topology};
 use squall_generic::{Request, Response};
 use squall_history::{Failure, NodeId, Op, OpResponse, Outcome, Output};
+use squall_input::secrets::Secrets;
 use squall_run::{
     ClientProgram,
     retry::{AttemptError, RetryError},
@@ -53,6 +54,8 @@ pub(super) struct RequestSender<C> {
     pub(super) client: C,
     pub(super) topology: Topology,
     pub(super) why_unsupported: WhyUnsupported,
+    /// The values to hide in errors, which quote responses and output.
+    pub(super) secrets: Secrets,
 }
 
 /// Returns the start of `text`, on one line.
@@ -102,8 +105,10 @@ impl<C: RequestClient> Sender for RequestSender<C> {
 
     fn outcome(&self, error: RetryError<String>) -> Outcome {
         match error {
-            RetryError::Failed(why) => Outcome::Fail(failure("unavailable", &why)),
-            RetryError::Unknown(why) => Outcome::Info(shorten(&why)),
+            RetryError::Failed(why) => {
+                Outcome::Fail(failure("unavailable", &self.secrets.hide(&why)))
+            }
+            RetryError::Unknown(why) => Outcome::Info(shorten(&self.secrets.hide(&why))),
         }
     }
 

@@ -7,7 +7,7 @@ use super::super::{
 };
 use crate::{
     fingerprint::hash,
-    host::{self, Metadata, withheld::withheld_files},
+    host::{self, Metadata, withheld},
     layout::{Layout, below, is_system_path, project_listing},
     program::{PROJECT_DIR, Program, Project},
 };
@@ -180,8 +180,9 @@ fn changed_at(path: &Path) -> Option<SystemTime> {
 }
 
 fn is_withheld(file: &Path) -> bool {
-    let all = withheld_files();
-    !all.is_empty() && host::canonicalize(file).is_ok_and(|it| all.contains(&it))
+    // Most projects have no such files, and then need no links resolved.
+    let real = || host::canonicalize(file).is_ok_and(|it| withheld::is_withheld(&it));
+    withheld::is_withheld(file) || (!withheld::withheld_files().is_empty() && real())
 }
 
 fn secret_hash(file: &Path) -> Option<[u8; 32]> {

@@ -174,7 +174,8 @@ impl RequestClient for ProgramClient {
                         outcome
                     }
                     Err(problem) => {
-                        let line = shorten(&line);
+                        let (line, problem) =
+                            (shorten(&process.hide(&line)), process.hide(&problem));
                         abort(format!(
                             "the client program printed `{line}` for `{request}`, but {problem}"
                         ))

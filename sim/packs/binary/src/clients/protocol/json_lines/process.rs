@@ -11,6 +11,7 @@ use squall_machine::{AbortKind, Process};
 use squall_run::{BoxFuture, SimEnv};
 use squall_supervisor::{
     Exit, OutputStream, ProcessObserver, Program, RunOptions, UnavailableCalls, run_with,
+    secrets_of,
 };
 use std::{
     future::{pending, poll_fn},
@@ -68,6 +69,7 @@ impl ClientProcess {
         let ((input, stdin), (sender, events)) = (unbounded_channel(), unbounded_channel());
         let output = Arc::<Mutex<Output>>::default();
         let (shared, lines) = (output.clone(), sender.clone());
+        let secrets = secrets_of(&program);
         let on_output = move |stream, line: &str| {
             let mut output = lock(&shared);
             // .NET and PowerShell can start their output with a byte order mark.
@@ -76,13 +78,15 @@ impl ClientProcess {
                 return;
             }
             if stream == OutputStream::Stderr {
-                output.log.push(now(), line);
+                output.log.push(now(), &secrets.hide(line));
             } else if std::mem::take(&mut output.awaits_line) {
                 _ = lines.send(Event::Line(line.to_string()));
                 line.clone_into(&mut output.received);
             } else if output.received.is_empty() || is_outcome(&output.received) {
                 // Otherwise the earlier line is the wrong one, and its operation reports it.
-                output.unexpected.get_or_insert_with(|| shorten(line));
+                output
+                    .unexpected
+                    .get_or_insert_with(|| shorten(&secrets.hide(line)));
             }
         };
         let mut options = RunOptions::default();
@@ -126,6 +130,11 @@ impl ClientProcess {
             program,
             unavailable,
         }
+    }
+
+    /// Returns `text` without the program's secrets.
+    pub(super) fn hide(&self, text: &str) -> String {
+        secrets_of(&self.program).hide(text).into_owned()
     }
 
     pub(super) fn is_running(&self) -> bool {
