@@ -7,7 +7,6 @@ use super::{
     root_cause::{raising_function, root_cause},
 };
 use crate::file::Pattern;
-use regex_lite::Regex;
 use squall_history::Identity;
 use squall_supervisor::{Exit, ProcessEnd};
 use std::time::Duration;
@@ -134,7 +133,7 @@ impl OutputSummary {
         self.has_go_trap |= GO_TRAPS.iter().any(|it| line.starts_with(it));
         if self.fatal.is_none() {
             let mut patterns = fatal.iter();
-            self.fatal = patterns.find_map(|pattern| fatal_message(&pattern.0, line));
+            self.fatal = patterns.find_map(|pattern| fatal_message(pattern, line));
         }
     }
 
@@ -273,10 +272,8 @@ fn unless_stated(cause: String, message: &str) -> Option<String> {
     }
 }
 
-fn fatal_message(pattern: &Regex, line: &str) -> Option<String> {
-    let captures = pattern.captures(line)?;
-    let groups = captures.iter().skip(1).flatten();
-    let groups: Vec<&str> = groups.map(|group| group.as_str()).collect();
+fn fatal_message(pattern: &Pattern, line: &str) -> Option<String> {
+    let groups = pattern.groups_in_shown(line)?;
     Some(if groups.is_empty() {
         line.to_string()
     } else {
