@@ -456,7 +456,7 @@ mod tests {
             ]
             .map(|symptom| {
                 let other = wrong_read(symptom);
-                target.matches(&other.kind, ([None; 2], other.family()), |_| false)
+                target.matches(&other.kind, (&[], other.family()), |_| false)
             })
         };
         let lost = Target::of_finding(&wrong_read(Some("lost-write")));

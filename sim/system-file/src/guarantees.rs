@@ -135,7 +135,8 @@ mod tests {
 
     fn parse(extra: &str) -> Result<Document, String> {
         let source = format!("format: 1\nname: x\nbinary: x\n{extra}\n");
-        crate::parse("s.yaml", "".as_ref(), &source).map_err(|error| error.to_string())
+        let parsed = crate::parse("s.yaml", "".as_ref(), &source);
+        Ok(parsed.map_err(|error| error.to_string())?.0)
     }
 
     #[test]

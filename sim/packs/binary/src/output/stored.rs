@@ -34,6 +34,10 @@ static ASSERTION: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(pattern).expect("the pattern is valid")
 });
 
+/// The text that stands for a secret.
+static HIDDEN: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"\$\{[^}]+\}").expect("the pattern is valid"));
+
 /// The last lines of a program, as it has printed them.
 #[derive(Default)]
 pub(crate) struct FormerLog {
@@ -79,6 +83,15 @@ impl FormerLog {
                 lines.extend(of(&[OutputStream::Stdout]));
             }
             readings.push(lines);
+        }
+        // It hid fewer secrets. A fingerprint ignores a word with a digit, which most of them are.
+        if self
+            .lines
+            .iter()
+            .any(|(_, line)| secrets.hide(line) != **line)
+        {
+            let as_number = |line: &String| HIDDEN.replace_all(line, "0").into_owned();
+            readings.push(readings[0].iter().map(as_number).collect());
         }
         readings
     }
