@@ -241,6 +241,39 @@ fn an_archive_replays_for_whoever_has_its_secrets() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
+fn a_secret_that_a_replay_has_restored_stays_hidden_without_its_file() {
+    let system = "format: 1\nname: s\nbinary: sh\nargs: ['{system_dir}/node.sh']\nchecks: { ok: { run: ['true'] } }\n";
+    let project = Project::new(&[
+        ("system.yaml", system),
+        (
+            "node.sh",
+            "sleep 2; echo token xyzzyxyzzy-1 refused; exit 1",
+        ),
+        (".env.test", "API_TOKEN=xyzzyxyzzy-1\n"),
+        (
+            "s.yaml",
+            "format: 1\nname: s\ncluster: { nodes: 1 }\nduration: 3s\n",
+        ),
+    ]);
+    let failure = "token ${API_TOKEN} refused";
+    project.expect("run s.yaml --system system.yaml", 1, failure);
+    let elsewhere = Project::new(&[]);
+    let export = "export reports/latest/s/0 --system system.yaml --portable --out";
+    project.expect(
+        &format!("{export} {}", elsewhere.at("run.zip").display()),
+        0,
+        "",
+    );
+    drop(project);
+    elsewhere.expect(
+        "API_TOKEN=xyzzyxyzzy-1 replay run.zip --run-programs",
+        1,
+        failure,
+    );
+}
+
+#[test]
 fn an_error_in_a_system_file_quotes_no_secret() {
     for rest in [
         "env: { DB_PASSWORD: xyzzyxyzzy-1, 'A=B': c }",

@@ -85,7 +85,7 @@ pub use container::{Container, HostedVolume, User, VolumeKind, VolumeMount};
 pub use fingerprint::{file_hashes, fingerprint};
 pub use host::{
     containers::{describe_file, locate_image, open_image},
-    withheld::{withheld_files, withhold},
+    withheld::{restored_secrets, set_restored_secrets, withheld_files, withhold},
 };
 pub use layout::disk_dir;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

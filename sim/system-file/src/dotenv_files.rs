@@ -13,23 +13,29 @@ use std::{
 /// The most directories that are searched, the shallowest first. Every command pays for the search.
 const DIRS_MAX: usize = 2_000;
 
-/// The directories with packages and with output, which are not searched. Neither are hidden ones.
-const SKIPPED: [&str; 7] = [
-    "__pycache__",
-    "node_modules",
-    "reports",
-    "site-packages",
-    "target",
-    "vendor",
-    "venv",
-];
+/// The directories with packages, caches and output, which are not searched.
+const SKIPPED: &str = ".cache .cargo .git .gradle .hg .m2 .mypy_cache .next .npm .pytest_cache .rustup .tox \
+    .venv __pycache__ node_modules reports site-packages target vendor venv";
+
+/// The extensions of the files that show which variables to set.
+const EXAMPLES: [&str; 4] = ["dist", "example", "sample", "template"];
 
 /// Returns the variables of the `.env*` files at or below `roots`. No archive gets any of those files.
 pub(super) fn variables_below(roots: &[PathBuf]) -> Vec<(String, String)> {
     let paths = host::dotenv_files(&|| search(roots));
     // The reader of an archive may have only some of them.
-    let files = paths.iter().filter_map(|path| host::open(path).ok());
-    files.flat_map(read_variables).collect()
+    let read = |path: &PathBuf| {
+        let mut variables = read_variables(host::open(path).ok()?);
+        // A word there is a placeholder, and hiding it would only garble other text.
+        if EXAMPLES
+            .iter()
+            .any(|kind| path.extension() == Some(kind.as_ref()))
+        {
+            variables.retain(|(_, value)| !value.bytes().all(|byte| byte.is_ascii_lowercase()));
+        }
+        Some(variables)
+    };
+    paths.iter().filter_map(read).flatten().collect()
 }
 
 /// Returns the names and the values in a file such as `.env`.
@@ -62,7 +68,7 @@ fn search(roots: &[PathBuf]) -> Vec<PathBuf> {
             let name = name.to_string_lossy();
             if !entry.file_type().is_ok_and(|it| it.is_dir()) {
                 files.extend(is_dotenv(Path::new(&*name)).then(|| entry.path()));
-            } else if !name.starts_with('.') && !SKIPPED.contains(&&*name) {
+            } else if SKIPPED.split_whitespace().all(|skipped| skipped != name) {
                 subdirs.push(entry.path());
             }
         }

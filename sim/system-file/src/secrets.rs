@@ -185,7 +185,10 @@ impl Written {
         let names = self.names.iter().chain(images).chain(variables);
         own.retain(|it| !is_public(&it.1, names.clone().map(String::as_str)));
 
-        let all = Vec::from_iter(document.service_secrets().cloned().chain(own));
+        let mut all = Vec::from_iter(document.service_secrets().cloned().chain(own));
+        let known = Secrets::of_values(&all);
+        let restored = squall_supervisor::restored_secrets().into_iter();
+        all.extend(restored.filter(|(_, text)| !known.are_in(text.as_bytes())));
         let secrets = Arc::new(Secrets::of_values(&all));
         for (_, choices) in &mut document.params.0 {
             let values = choices.values.iter();

@@ -23,6 +23,8 @@ pub struct DecodedCall {
     pub effect: Option<CallEffect>,
     /// True if each of its writes has earlier found nothing to do.
     pub is_poll: bool,
+    /// True if none of its statements is known to write.
+    pub is_guess: bool,
     /// The changes that its statements may make.
     pub changes: Vec<(StatementId, Change)>,
 }
@@ -117,12 +119,15 @@ impl CallDecoder {
         let mut call = DecodedCall {
             text,
             is_poll: true,
+            is_guess: true,
             ..DecodedCall::default()
         };
         for statement in statements {
             let is_poll = statement.role == Role::Write && self.transactions.is_poll(&statement);
+            let is_guess = self.transactions.is_guess(&statement);
             let effect = self.transactions.send(statement, &mut call.changes);
             call.is_poll &= is_poll || effect <= Some(CallEffect::Read);
+            call.is_guess &= is_guess || effect <= Some(CallEffect::Read);
             call.effect = call.effect.max(effect);
         }
         if let (Some(first), Some(CallEffect::Lasting)) = (staged, call.effect) {

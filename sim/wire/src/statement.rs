@@ -111,6 +111,8 @@ pub(crate) struct Statement {
     pub(crate) role: Role,
     /// A read has one if only its name suggests that it reads, or if it mostly waits.
     pub(crate) change: Option<Change>,
+    /// True for a write that may just as well be a read, such as a `SELECT` of an unknown function.
+    pub(crate) is_guess: bool,
     /// The meaning of an empty result for the change. `None` if that is a value like any other.
     pub(crate) if_empty: Option<Outcome>,
     /// The meaning of an error. A script or a procedure keeps what it has done until then.
@@ -124,6 +126,7 @@ impl Statement {
         Statement {
             role,
             change: None,
+            is_guess: false,
             if_empty: None,
             if_failed: Outcome::Void,
             start: String::new(),
@@ -141,6 +144,7 @@ impl Statement {
     /// Returns a statement that may do anything, even if it fails.
     pub(crate) fn unknown(kind: &str) -> Statement {
         Statement {
+            is_guess: true,
             if_failed: Outcome::Doubtful,
             ..Statement::write(Change::doubtful(kind), None)
         }

@@ -30,6 +30,7 @@ struct Sent {
 struct Expected {
     /// The start of its first write.
     first_write: Option<String>,
+    has_certain_write: bool,
 }
 
 #[derive(Default)]
@@ -66,6 +67,14 @@ impl Transactions {
         self.polls.contains(&statement.start)
     }
 
+    /// Returns whether any change that `statement` makes or commits may just as well be a read.
+    pub(crate) fn is_guess(&self, statement: &Statement) -> bool {
+        match (&statement.role, &self.expected) {
+            (Role::End { .. }, Some(expected)) => !expected.has_certain_write,
+            _ => statement.is_guess,
+        }
+    }
+
     /// Follows a statement, and adds its change to `changes`. Returns its effect, unless it is routine.
     pub(crate) fn send(
         &mut self,
@@ -93,8 +102,9 @@ impl Transactions {
         match (&statement.role, &mut self.expected) {
             (Role::Read, _) => Some(CallEffect::Read),
             (Role::Write | Role::Data, None) => Some(CallEffect::Lasting),
-            (Role::Write | Role::Data, Some(Expected { first_write })) => {
-                first_write.get_or_insert_with(|| statement.start.clone());
+            (Role::Write | Role::Data, Some(expected)) => {
+                (expected.first_write).get_or_insert_with(|| statement.start.clone());
+                expected.has_certain_write |= !statement.is_guess;
                 Some(CallEffect::Staged)
             }
             (Role::Begin, expected) => {

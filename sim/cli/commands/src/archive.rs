@@ -80,6 +80,7 @@ pub(crate) fn enter(
     replace_host(&manifest, archive, &root)?;
     let restored = manifest.secrets.restore(&manifest.host, &root);
     restored.map_err(|problem| Error::invalid_file(archive, problem))?;
+    manifest.secrets.hide_restored(&manifest.host, &root);
     let options = select_system(manifest.options, archive, &root, given)?;
     Ok((options.apply(builtin, true)?, files))
 }
@@ -96,6 +97,7 @@ pub(crate) fn enter_unpacked(
     let manifest: Manifest =
         serde_json::from_slice(&text).map_err(|it| Error::invalid_file(archive, it))?;
     replace_host(&manifest, archive, root)?;
+    manifest.secrets.hide_restored(&manifest.host, root);
     select_system(manifest.options, archive, root, given)?.apply(builtin, false)
 }
 

@@ -445,7 +445,8 @@ fn settings(
         .filter(|_| conditions.is_empty())
         .cloned();
     let variations = affordable.saturating_sub(regression.attempts) / nearby::COST;
-    regression.variations = Some(variations).filter(|count| *count < regression::VARIATIONS);
+    let is_default = variations >= regression::VARIATIONS && kept.plan.resend().is_none();
+    regression.variations = (!is_default).then_some(variations.min(regression::VARIATIONS));
     if !kept.plan.faults.is_empty() {
         let waits = kept.plan.wait_ids().into_iter().map(String::from);
         let ids = fault_ids(&kept.plan).into_iter().chain(waits);

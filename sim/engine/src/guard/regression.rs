@@ -33,7 +33,8 @@ use squall_history::Entry;
 use squall_judge::stored::current_fingerprint;
 use squall_report::{Examined, KnownFailures, RunReport, RunResult, TestResult};
 use squall_scenario::{
-    CommandPhase, Plan, PlannedStart, Regression, format_duration, workloads::Workload,
+    CommandPhase, Plan, PlannedStart, Regression, format_duration, requests::Resend,
+    workloads::Workload,
 };
 use std::{
     fs,
@@ -78,7 +79,10 @@ pub(crate) fn variations(plan: &Plan, regression: &Regression) -> Option<Variati
     current.violation =
         (current.violation).map(|fingerprint| current_fingerprint(&fingerprint).into_owned());
     let target = Target::of_regression(&current).filter(|target| may_vary(plan, Some(target)))?;
-    let count = regression.variations.unwrap_or(VARIATIONS);
+    // Release 0c36d01e stored no count, and numbered fewer calls, so the bug can be at a later one.
+    let beyond_own_call = |resend: &Resend| (resend.least_rounds() + 1) * nearby::ROUND;
+    let default = plan.resend().map_or(VARIATIONS, beyond_own_call);
+    let count = regression.variations.unwrap_or(default);
     Some(Variations { target, count })
 }
 

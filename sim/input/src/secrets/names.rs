@@ -12,6 +12,13 @@ const ENDS: &str = "auth authorization cookie credential credentials key keys pa
 /// The short words that end such a name only as a whole.
 const LAST_WORDS: [&str; 3] = ["pin", "pw", "pwd"];
 
+/// The words that may follow the end of such a name, as in `DB_PASSWORD_PROD`. So may numbers.
+const QUALIFIERS: &str = "backup dev development live local new old primary prod production secondary \
+    stage staging test";
+
+/// The words before `key` in the name of a key that only arranges data.
+const DATA_KEYS: &str = "cache foreign group lock partition range routing shard sort";
+
 /// The values of such names that are settings.
 const SETTINGS: &str = "disabled enabled optional required scram-sha-256";
 
@@ -39,7 +46,11 @@ fn words(name: &str) -> Vec<String> {
 
 /// Returns whether the value of a setting with this name is a credential, unlike that of `KEY_FILE`.
 pub(super) fn names_credential(name: &str) -> bool {
-    let words = words(name);
+    let mut words = words(name);
+    let is_qualifier = |word: &mut String| {
+        word.bytes().all(|byte| byte.is_ascii_digit()) || QUALIFIERS.split(' ').any(|it| it == word)
+    };
+    while words.pop_if(is_qualifier).is_some() {}
     let Some(last) = words.last() else {
         return false;
     };
@@ -89,5 +100,14 @@ pub fn is_public<'n>(value: &str, names: impl IntoIterator<Item = &'n str>) -> b
 
 /// Returns whether a setting is a number of things, as in `MAX_KEYS=1000000`.
 pub(super) fn is_count(name: &str, value: &str) -> bool {
-    name.ends_with(['s', 'S']) && value.bytes().all(|it| it.is_ascii_digit())
+    let name = name.to_ascii_lowercase();
+    let is_plural = name.ends_with('s') && !name.ends_with("pass");
+    is_plural && value.bytes().all(|it| it.is_ascii_digit())
+}
+
+/// Returns whether a setting names a field, as in `SORT_KEY=created`.
+pub(super) fn is_field(name: &str, value: &str) -> bool {
+    let is_data_key = |kind: &str| DATA_KEYS.split(' ').any(|it| it == kind);
+    matches!(&words(name)[..], [.., kind, last] if last == "key" && is_data_key(kind))
+        && !looks_generated(value)
 }

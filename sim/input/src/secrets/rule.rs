@@ -4,7 +4,7 @@
 //! variable alone, and a setting inside the value after both, as in `DSN_PASSWORD`.
 
 use super::{
-    names::{is_count, is_path, is_public, looks_generated, names_credential},
+    names::{is_count, is_field, is_path, is_public, looks_generated, names_credential},
     search::{Found, Scope, find_in, is_plausible, url_passwords, without_scheme},
 };
 use percent_encoding::percent_decode_str;
@@ -32,7 +32,10 @@ pub fn find_in_private_variable(name: &str, value: &str) -> Found {
 }
 
 fn find(name: &str, value: &str, is_private: bool) -> Found {
-    let is_credential = names_credential(name) && !is_path(value) && !is_count(name, value);
+    let is_credential = names_credential(name)
+        && !is_path(value)
+        && !is_count(name, value)
+        && !is_field(name, value);
     let is_whole = is_private || is_credential || is_token(value);
     let mut parts = Vec::from_iter(url_passwords(value).map(|it| it.1));
     if parts.is_empty() && is_whole {
@@ -46,6 +49,7 @@ fn find(name: &str, value: &str, is_private: bool) -> Found {
         let setting = setting.replace(|it: char| !it.is_ascii_alphanumeric(), "_");
         found.push((format!("{name}_{setting}"), part));
     }
+    found.extend(url_tokens(value).map(named));
     if !is_whole && !value.starts_with('/') && !is_path(value) {
         found.extend(inner_tokens(value).map(named));
     }
@@ -73,6 +77,16 @@ fn words(value: &str) -> impl Iterator<Item = &str> {
 pub fn is_token(value: &str) -> bool {
     looks_generated(value)
         && words(value).any(|it| it.len() >= TOKEN_WORD_MIN && looks_generated(it))
+}
+
+/// Returns the tokens that stand alone before the hosts of addresses, as in `nats://TOKEN@host`.
+fn url_tokens(value: &str) -> impl Iterator<Item = &str> {
+    let authorities = value
+        .split("://")
+        .skip(1)
+        .filter_map(|rest| rest.split('/').next());
+    let logins = authorities.filter_map(|authority| Some(authority.split_once('@')?.0));
+    logins.filter(|login| login.len() >= PRIVATE_LEN_MIN && looks_generated(login))
 }
 
 fn inner_tokens(value: &str) -> impl Iterator<Item = &str> {

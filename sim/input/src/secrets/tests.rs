@@ -38,6 +38,8 @@ fn a_credential_is_found_as_a_whole() {
         "API_KEYS",
         "jwtKey",
         "DB_PWD",
+        "DB_PASSWORD_PROD",
+        "API_KEY_2",
     ] {
         assert_eq!(
             values(find_in_variable(name, "a/dummy")),
@@ -67,6 +69,7 @@ fn settings_and_data_are_not_credentials() {
         ("PWD", "/home/app"),
         ("TLS_KEY", "certs/server.pem"),
         ("MAX_KEYS", "1000000"),
+        ("SORT_KEY", "created_at"),
         ("POSTGRES_PASSWORD", "postgres"),
         ("REGION", "eu-central-1"),
         ("HOST", "localhost"),
@@ -124,11 +127,16 @@ fn a_value_is_found_in_each_form_that_a_program_may_read() {
         ("Server=db;Password=a b c d;Uid=app", &["a b c d"]),
         ("/?password=dummy1&ssl", &["dummy1&ssl", "dummy1"]),
         ("/?password=dummy'1&a=1", &["dummy'1"]),
+        ("nats://dummy-123@queue", &["dummy-123"]),
         ("sk_dummy1dummy2", &["sk_dummy1dummy2"]),
         (&format!("https://example.org/hooks/{token}"), &[token]),
     ] {
         assert_eq!(values(find_in_variable("A", value)), expected, "{value}");
     }
+    assert_eq!(
+        values(find_in_variable("DB_PASS", "12345678")),
+        ["12345678"]
+    );
     let whole = values(find_in_variable("AUTH", "Bearer dummy-1"));
     assert_eq!(whole, ["Bearer dummy-1", "dummy-1"]);
     assert_eq!(

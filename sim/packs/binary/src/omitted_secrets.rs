@@ -11,7 +11,7 @@ use squall_input::{
     secrets::{Secrets, find_in_private_variable, find_in_variable},
 };
 use squall_scenario::yaml::SOURCE_MAX;
-use squall_supervisor::{host, withheld_files};
+use squall_supervisor::{host, set_restored_secrets, withheld_files};
 use std::{
     collections::{BTreeMap, BTreeSet},
     env,
@@ -68,7 +68,11 @@ impl OmittedSecrets {
                 checksum: checksum(&bytes[range.clone()]),
                 range,
             };
-            let found = Vec::from_iter(secrets.occurrences(&bytes).into_iter().map(cut));
+            let mut found = Vec::from_iter(secrets.occurrences(&bytes).into_iter().map(cut));
+            // A password that is a word also occurs in the system's libraries, which does not reveal it.
+            if path.starts_with("/usr/lib") || path.starts_with("/lib") {
+                found.retain(|cut| !bytes[cut.range.clone()].iter().all(u8::is_ascii_lowercase));
+            }
             cuts.extend((!found.is_empty()).then(|| (path.to_string(), found)));
         }
         let withheld = withheld_files();
@@ -125,6 +129,22 @@ impl OmittedSecrets {
              Export a variable of each name, put it in ./.env, or run this command in a copy of the \
              original project"
         ))
+    }
+
+    /// Makes runs hide the secrets that [`OmittedSecrets::restore`] has put into the files below `root`.
+    pub fn hide_restored(&self, image: &host::Image, root: &Path) {
+        let mut restored = BTreeSet::new();
+        for (path, _) in image
+            .files()
+            .filter(|(path, _)| self.cuts.contains_key(*path))
+        {
+            let bytes = fs::read(root.join(path.trim_start_matches('/'))).unwrap_or_default();
+            restored.extend(self.cuts[path].iter().filter_map(|cut| {
+                let text = String::from_utf8_lossy(bytes.get(cut.range.clone())?);
+                Some((cut.name.clone(), text.into_owned()))
+            }));
+        }
+        set_restored_secrets(restored.into_iter().collect());
     }
 
     /// Returns the values in this shell, in `./.env` and in the files that the archive omits.

@@ -130,14 +130,19 @@ impl State {
         (aim.remaining == 0).then_some(aim.how)
     }
 
-    fn note(&mut self, at: SimTime, connection: Option<u64>, kind: CallKind, text: &str) {
-        self.change_count += u64::from(kind != CallKind::Read);
+    fn note(&mut self, at: SimTime, connection: Option<u64>, call: Call) {
+        let Call {
+            kind,
+            ref text,
+            is_guess,
+        } = call;
+        self.change_count += u64::from(kind != CallKind::Read && !is_guess);
         if self.is_crowded && kind == CallKind::Read {
             return;
         }
         if let Some(recorder) = &mut self.recorder {
             let text = shortened(text, TEXT_MAX);
-            recorder.add_call(at, Call { kind, text });
+            recorder.add_call(at, Call { text, ..call });
         } else if self.story.is_running.contains(&true) {
             self.story.call(connection, kind, text);
         }
@@ -319,7 +324,16 @@ impl CallTap {
         }
         let text = file_text(*call, paths);
         if state.count(kind, false) != Some(Interruption::Kill) {
-            state.note(now, None, kind, &text);
+            let (text, is_guess) = (text.to_string(), false);
+            state.note(
+                now,
+                None,
+                Call {
+                    kind,
+                    text,
+                    is_guess,
+                },
+            );
             return false;
         }
         self.fire(
@@ -369,7 +383,16 @@ impl CallTap {
             let how = state.count(kind, false);
             // A held call joins the story when it is released.
             if how != Some(Interruption::HoldCall) {
-                state.note(at, Some(connection), kind, &text);
+                let (text, is_guess) = (text.clone(), decoded.is_guess);
+                state.note(
+                    at,
+                    Some(connection),
+                    Call {
+                        kind,
+                        text,
+                        is_guess,
+                    },
+                );
             }
             how
         } else {

@@ -47,7 +47,7 @@ arguments! {
         evidence: Option<UniqueList<Prose>>,
         /// the workloads from before the plan was reduced. If one fails, `verify` reports FAILS DIFFERENTLY
         workloads: Option<OriginalWorkloads>,
-        /// the number of variations of the plan that a sweep runs. If omitted, 12 with `violation`
+        /// the number of variations of the plan that a sweep runs. If omitted, 12 with `violation`, or at least 48 with `resend`
         variations: Option<Number<0, ATTEMPTS_MAX>>,
     }
     check check_regression

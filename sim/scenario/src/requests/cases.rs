@@ -160,6 +160,7 @@ pub(crate) struct Listing {
 }
 
 /// One way to disturb a script, which makes one case.
+#[derive(PartialEq)]
 struct Disturbance {
     round: Round,
     /// True if the script's second request is the interrupted one.
@@ -187,10 +188,36 @@ struct PairKind {
     is_same_user: bool,
 }
 
-/// Returns the effects of the calls with which `request` makes changes.
-fn changes(request: &Request) -> Vec<CallKind> {
-    let kinds = request.calls.iter().map(|call| call.kind);
-    kinds.filter(|kind| *kind != CallKind::Read).collect()
+/// Applies `choose` to the effects of the calls with which `request` makes changes, and returns the
+/// distinct results. It first gets them as if guesses did not last, so that those displace no known write.
+fn among_changes<T: PartialEq>(
+    request: &Request,
+    choose: impl Fn(&[CallKind]) -> Vec<T>,
+) -> Vec<T> {
+    let changes = || {
+        request
+            .calls
+            .iter()
+            .filter(|call| call.kind != CallKind::Read)
+    };
+    let all = choose(&Vec::from_iter(changes().map(|call| call.kind)));
+    if changes().all(|call| !call.is_guess) {
+        return all;
+    }
+    let known = changes().map(|call| {
+        if call.is_guess {
+            CallKind::Staged
+        } else {
+            call.kind
+        }
+    });
+    let mut chosen = choose(&Vec::from_iter(known));
+    for result in all {
+        if !chosen.contains(&result) {
+            chosen.push(result);
+        }
+    }
+    chosen
 }
 
 /// Returns whether `request` changes no dependency.
@@ -210,7 +237,6 @@ fn spread(numbers: Vec<usize>) -> impl Iterator<Item = u64> {
 /// Returns the points at which `request` is held. The first is where it has read its data, but not
 /// yet acted on it.
 fn holds(request: &Request, is_write: bool) -> Vec<Point> {
-    let changes = changes(request);
     if !is_write {
         let last = request
             .calls
@@ -222,6 +248,10 @@ fn holds(request: &Request, is_write: bool) -> Vec<Point> {
             counts_reads: true,
         }));
     }
+    among_changes(request, holds_of_write)
+}
+
+fn holds_of_write(changes: &[CallKind]) -> Vec<Point> {
     // Until a transaction commits, the other request still reads the old data.
     let is_visible =
         |number: &usize| matches!(changes[number - 1], CallKind::Lasting | CallKind::File);
@@ -242,9 +272,8 @@ fn holds(request: &Request, is_write: bool) -> Vec<Point> {
     points
 }
 
-/// Returns the ways in which the write `request` is cut.
-fn cuts(request: &Request, may_kill: bool) -> Vec<Disturbance> {
-    let changes = changes(request);
+/// Returns the ways in which the write `request`, which makes these `changes`, is cut.
+fn cuts(request: &Request, changes: &[CallKind], may_kill: bool) -> Vec<Disturbance> {
     let numbers = |is_wanted: fn(CallKind) -> bool| {
         Vec::from_iter((1..=changes.len()).filter(|number| is_wanted(changes[number - 1])))
     };
@@ -545,7 +574,7 @@ impl Cases {
                     .step
                     .to
                     .is_some_and(|address| address.0 != OWN_SERVER);
-            let cuts = cuts(&all[index], may_kill);
+            let cuts = among_changes(&all[index], |changes| cuts(&all[index], changes, may_kill));
             // Only later requests can show what a cut has done.
             let script = lister
                 .builder

@@ -34,6 +34,9 @@ pub struct Call {
     pub kind: CallKind,
     /// The start of its text.
     pub text: String,
+    /// True if it may just as well be a read, such as a `SELECT` of an unknown function.
+    #[serde(default)]
+    pub is_guess: bool,
 }
 
 /// The address to which a request was sent. It is stored as an array.

@@ -16,6 +16,7 @@ fn request(line: String, header: String, body: String, response: String) -> Reco
     let call = |kind| Call {
         kind,
         text: line.split('/').take(2).collect(),
+        is_guess: false,
     };
     let is_read = line.starts_with("GET");
     let kinds = [CallKind::Read, CallKind::Staged, CallKind::Lasting];
@@ -480,4 +481,32 @@ fn a_server_of_tests_that_write_to_a_node_is_a_stub_unless_those_writes_are_exem
     );
     let own = recording.without_stubs(&[crate::model::Prose("POST /orders".into())]);
     assert!(own.needs_fresh_start());
+}
+
+#[test]
+fn calls_that_may_only_read_do_not_displace_the_cuts_between_known_writes() {
+    let executions = [0, 1].map(|number| {
+        let mut all = execution(number, 1);
+        let call = |index| Call {
+            kind: CallKind::Lasting,
+            text: "a call".to_string(),
+            is_guess: !(8..10).contains(&index),
+        };
+        all[2].calls = (0..18).map(call).collect();
+        all
+    });
+    let cases = cases_of(&Recording {
+        executions,
+        ..Recording::default()
+    });
+    let all = (0..cases.total).map(|seed| cases.for_seed(seed).resend(seed).unwrap());
+    let points = Vec::from_iter(all.map(|resend| (resend.interrupt, resend.call.0)));
+    use super::resend::Interruption::{HoldCall, LoseCall};
+    for point in [
+        (Some(HoldCall), 9),
+        (Some(LoseCall), 10),
+        (Some(LoseCall), 18),
+    ] {
+        assert!(points.contains(&point), "{point:?} is not in {points:?}");
+    }
 }

@@ -1,16 +1,28 @@
 //! Keeps the contents of files with secrets out of recordings.
 
-use squall_input::secrets::is_dotenv;
+use squall_input::secrets::{Found, is_dotenv};
 use squall_machine::{AbortKind, Process};
 use std::{
     collections::BTreeSet,
     fs::File,
     io,
     path::{Path, PathBuf},
-    sync::{PoisonError, RwLock},
+    sync::{OnceLock, PoisonError, RwLock},
 };
 
 static WITHHELD: RwLock<BTreeSet<PathBuf>> = RwLock::new(BTreeSet::new());
+
+static RESTORED: OnceLock<Found> = OnceLock::new();
+
+/// Notes the secrets that have been put back into the files of an archive. Only the first call counts.
+pub fn set_restored_secrets(secrets: Found) {
+    _ = RESTORED.set(secrets);
+}
+
+/// Returns those secrets. The files that declare them may be missing, but they must stay hidden.
+pub fn restored_secrets() -> Found {
+    RESTORED.get().cloned().unwrap_or_default()
+}
 
 /// Has the file at this canonical path always read from the real host, so that no archive has it.
 pub fn withhold(path: PathBuf) {

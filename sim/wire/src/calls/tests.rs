@@ -357,3 +357,18 @@ fn a_message_of_an_unknown_protocol_may_write_unless_it_looks_like_a_read() {
     }
     assert_eq!(dialogue.lasting(), "select? users? set?");
 }
+
+#[test]
+fn only_a_call_without_a_known_write_is_a_guess() {
+    for (sql, expected) in [
+        ("select allowed(1)", true),
+        ("begin; select allowed(1); commit", true),
+        ("update a set b = allowed(1)", false),
+        ("begin; select allowed(1); delete from a; commit", false),
+    ] {
+        let query = frame("Q", format!("{sql}\0").as_bytes());
+        let call = Dialogue::postgres().call("", &query);
+        assert_eq!(call.effect, Some(CallEffect::Lasting), "{sql}");
+        assert_eq!(call.is_guess, expected, "{sql}");
+    }
+}

@@ -148,7 +148,10 @@ fn query(tokens: &[Token<'_>], whole: &str) -> Statement {
         }
         _ => Change::doubtful(first.text),
     };
-    Statement::write(change, if_empty)
+    Statement {
+        is_guess: lists(READS, main[0].text) && nested.is_empty() && !has("into"),
+        ..Statement::write(change, if_empty)
+    }
 }
 
 /// Returns whether an `UPDATE` or an `INSERT` assigns values that do not depend on the old ones.

@@ -220,7 +220,7 @@ mod tests {
     fn a_fatal_line_outlasts_a_long_report_in_bounded_memory() {
         let mut log = OutputLog::of(["=== ASSERTION FAILED ===", "t.c:3 'len' is not true"]);
         for index in 0..2_000 {
-            let kind = "x".repeat(index % 100);
+            let kind = "x".repeat(index % 199);
             log.push(Duration::ZERO, &format!("ERROR {kind} in the report"));
         }
         assert_eq!(

@@ -107,7 +107,7 @@ class Client(Host):
         with self.lock:
             process = self.idle.pop() if self.idle else None
         if process is None or process.poll() is not None:
-            process, timeout = self.spawn(replace(program, env={"SQUALL_CLIENT": self.name, **program.env}), has_pipes=True), timeout + 2
+            process, timeout = self.spawn(replace(program, env={"SQUALL_CLIENT": self.name, **program.env}), has_pipes=True, by_line=True), timeout + 2
         assert process.stdin and process.stdout
         line = {**op["line"], "id": op["number"], "node": self.protocol["nodes"][node.name], "timeout_ms": int(timeout * 1000)}
         process.stdin.write(json.dumps(line).encode() + b"\n")

@@ -59,6 +59,7 @@ int main(int argc, char **argv) {
     if (!strcmp(mode, "banner")) puts("connected");
     if (!strcmp(mode, "bom")) fputs("\xef\xbb\xbf", stdout);
     if (!strcmp(mode, "slow-start")) sleep(3);
+    if (!strcmp(mode, "buffered")) setvbuf(stdout, NULL, _IOFBF, 0);
     for (int count = 1; fgets(line, sizeof line, stdin); count++) {
         if (count == 8 && !strcmp(mode, "hang")) sleep(60);
         if (count == 8 && !strcmp(mode, "exit")) return 0;
