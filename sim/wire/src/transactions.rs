@@ -140,7 +140,11 @@ impl Transactions {
         }
         if self.awaited.is_empty() {
             let first_write = self.staged.first().map(|sent| sent.statement.start.clone());
-            self.expected = self.is_open.then_some(Expected { first_write });
+            let has_certain_write = self.staged.iter().any(|sent| !sent.statement.is_guess);
+            self.expected = self.is_open.then_some(Expected {
+                first_write,
+                has_certain_write,
+            });
         }
     }
 

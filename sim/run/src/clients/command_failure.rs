@@ -10,8 +10,8 @@ pub struct CommandFailure {
     pub reason: String,
     /// The lines that the command printed. Those in the middle of a long output are left out.
     pub output: Vec<String>,
-    /// The first relevant error in its whole output.
-    pub error: Option<String>,
+    /// The index in `output` of the first relevant error.
+    error_index: Option<u16>,
     /// True if the command itself reported the failure, and false if it could not run to its end.
     pub is_conclusive: bool,
     /// True if the command was killed at its timeout, and no attempt had ended.
@@ -34,7 +34,7 @@ impl CommandFailure {
         CommandFailure {
             reason: reason.into(),
             output: Vec::new(),
-            error: None,
+            error_index: None,
             notes: Vec::new(),
             is_conclusive: false,
             has_hung: false,
@@ -44,9 +44,21 @@ impl CommandFailure {
         }
     }
 
+    /// Makes the summary quote `error`, and adds it to the output if that lacks it.
+    pub fn set_error(&mut self, error: String) {
+        let index = self.output.iter().position(|line| line.contains(&error));
+        if index.is_none() {
+            self.output.insert(0, error);
+        }
+        self.error_index = u16::try_from(index.unwrap_or(0)).ok();
+    }
+
     /// Returns the reason and the error, or else the last line of output.
     pub fn summary(&self) -> String {
-        match self.error.as_ref().or(self.output.last()) {
+        let error = self
+            .error_index
+            .and_then(|index| self.output.get(usize::from(index)));
+        match error.or(self.output.last()) {
             Some(line) => format!("{} after printing: {line}", self.reason),
             None => self.reason.clone(),
         }
@@ -55,14 +67,10 @@ impl CommandFailure {
 
 impl fmt::Display for CommandFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.reason)?;
-        let output = self.output.join(" | ");
-        if let Some(error) = self.error.as_ref().filter(|error| !output.contains(*error)) {
-            write!(f, ". Its error: {error}")?;
-        }
-        if !output.is_empty() {
-            write!(f, ". Its output: {output}")?;
-        }
+        match &self.output[..] {
+            [] => f.write_str(&self.reason),
+            lines => write!(f, "{}. Its output: {}", self.reason, lines.join(" | ")),
+        }?;
         self.notes.iter().try_for_each(|note| write!(f, " {note}"))
     }
 }

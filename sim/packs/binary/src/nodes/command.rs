@@ -162,7 +162,10 @@ impl Output {
 
     fn quoting(&self, reason: String, error: Option<String>) -> CommandFailure {
         let mut failure = CommandFailure::new(reason);
-        (failure.output, failure.error) = (self.log().ends(HEAD_LINES, TAIL_LINES), error);
+        failure.output = self.log().ends(HEAD_LINES, TAIL_LINES);
+        if let Some(error) = error {
+            failure.set_error(error);
+        }
         failure
     }
 
