@@ -170,7 +170,7 @@ impl Output {
     }
 
     fn failure(&self, program: &Program, exit: Exit) -> CommandFailure {
-        let error = self.log().last_words(now());
+        let error = self.log().error_before(now()).map(|quote| quote.text);
         let mut failure = self.quoting(exit.to_string(), error);
         let notes = notes(program, &self.unavailable, &failure.output);
         failure.notes.extend(notes.into_iter().map(note_line));

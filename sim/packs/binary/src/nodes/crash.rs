@@ -136,7 +136,7 @@ pub(crate) struct ErrorLog {
 }
 
 impl ErrorLog {
-    /// Adds a line of the standard output. It may be quoted, but is no report of the runtime.
+    /// Adds a line of the standard output. It may be quoted, but runtimes do not report crashes there.
     pub(crate) fn push_output(&mut self, at: Duration, line: &str) {
         self.summary.log.push(at, line);
     }

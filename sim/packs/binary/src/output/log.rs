@@ -2,7 +2,7 @@
 
 use super::{
     assertion::is_assertion,
-    quote::{Quote, choose},
+    quote::{DETAILS_MAX, Line, Quote, choose},
     root_cause::frame,
     shorten,
 };
@@ -24,24 +24,14 @@ const FRAMES_MAX: usize = 8;
 /// The number of lines from the start, and from the end, in a one-line excerpt.
 const EXCERPT_LINES: usize = 3;
 
-/// The number of lines after an error that may belong to it.
-pub(super) const DETAILS_MAX: usize = 3;
-
 /// The time for which a ready program must outlive an error to show that it is harmless.
 const SURVIVAL: Duration = Duration::from_secs(10);
 
 /// The number of errors that await that evidence.
 const UNCONFIRMED_MAX: usize = 256;
 
-/// The line that stands for omitted ones.
+/// The line that replaces omitted ones.
 const GAP: &str = "[...]";
-
-pub(super) struct Line {
-    pub(super) text: String,
-    /// The time at which it was printed, by the host's clock.
-    pub(super) at: Duration,
-    pub(super) severity: Option<LineSeverity>,
-}
 
 /// The first and the last lines of both streams, and the errors between them.
 #[derive(Default)]

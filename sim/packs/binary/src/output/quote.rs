@@ -13,7 +13,6 @@
 
 use super::{
     assertion::is_assertion,
-    log::{DETAILS_MAX, Line},
     root_cause::{Severity, error_at, is_handled, is_indented},
     shorten,
 };
@@ -33,8 +32,18 @@ const CONTINUATION: Duration = Duration::from_millis(100);
 /// The number of lines that count as the end of the output.
 const END_LINES: usize = 3;
 
+/// The number of lines after an error that may belong to it.
+pub(super) const DETAILS_MAX: usize = 3;
+
 /// The marks of a heading, whose details are on the next lines.
 const BANNERS: [&str; 3] = ["===", "***", "!!!"];
+
+pub(super) struct Line {
+    pub(super) text: String,
+    /// The time at which it was printed, by the host's clock.
+    pub(super) at: Duration,
+    pub(super) severity: Option<LineSeverity>,
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Weight {
@@ -124,7 +133,7 @@ pub(super) fn choose(
         else {
             continue;
         };
-        // A line that introduces an exception says less than it.
+        // An exception is more specific than the line that introduces it.
         all.pop_if(|last| {
             weight == Weight::Exception && last.index + 1 == index && last.parsed.is_none()
         });

@@ -34,7 +34,7 @@ static ASSERTION: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(pattern).expect("the pattern is valid")
 });
 
-/// The text that stands for a secret.
+/// The text that replaces a secret.
 static HIDDEN: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"\$\{[^}]+\}").expect("the pattern is valid"));
 

@@ -120,11 +120,15 @@ pub(super) fn awaits_request(k: &mut Kernel, index: usize) -> bool {
 }
 
 /// Returns whether the thread at `index` sleeps in the background and has never had any work, like that
-/// of an allocator.
+/// of an allocator. If no thread of its process waits for input, it may instead be part of a deadlock.
 pub(super) fn is_dormant(k: &Kernel, index: usize) -> bool {
     let thread = &k.threads[index];
     let sleeps = thread.wait.is_some_and(|wait| !wait.for_io) && thread.hold.is_none();
-    sleeps && thread.id != thread.pid && !thread.vitals.has_worked
+    let awaits_input = |other: &Thread| other.wait.is_some_and(|wait| wait.for_io);
+    sleeps
+        && thread.id != thread.pid
+        && !thread.vitals.has_worked
+        && k.threads_in(thread.pid).any(awaits_input)
 }
 
 fn awaited_files(k: &Kernel, thread: &Thread) -> Vec<FileId> {

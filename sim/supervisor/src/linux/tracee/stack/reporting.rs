@@ -7,7 +7,7 @@
 //! * One that would abort once its callee returned. The crash has then merely interrupted the report.
 //!
 //! The failure began in the caller of the outermost such function that has several callers. A function
-//! with a single caller tells as much as that caller.
+//! with a single caller identifies the failure as well as that caller.
 
 use super::unwind::{Backtrace, Code};
 use crate::linux::tracee::code::{CallTarget, Module};
