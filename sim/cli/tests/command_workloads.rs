@@ -375,9 +375,9 @@ fn full_templates_follow_their_schedules() {
         project.template(path, script);
     }
     project.expect(
-        "sweep s.yaml --count 16",
-        0,
-        &["never exited with 0: b/parallel_driver_endless\n"],
+        "sweep s.yaml --seeds 0..16",
+        UNKNOWN,
+        &["`b/parallel_driver_endless` was not tested", "16 passed"],
     );
     project.scenario("workloads: [commands: { template: a, think: 0s }]\nfaults: [{ at: 100ms, kill: { target: c1 } }]");
     project.template("a/anytime_a", "sleep 1");

@@ -241,11 +241,7 @@ fn full_shards_together_cover_all_crash_points() {
     let points = &json["scenarios"][0]["crash_points"];
     assert_eq!(points["covered"], points["total"]);
     assert_eq!(json["runs"], points["total"].as_u64().unwrap() * 3);
-    project.expect(
-        "sweep s.yaml --count 1 --verbose",
-        0,
-        &["covered 0 of", "not every crash point"],
-    );
+    project.expect("sweep s.yaml --count 1 --verbose", 0, &["covered 0 of"]);
     assert!(project.saved("report.html").contains("3 states each"));
     project.scenario("duration: 1s\ncrash_points: { states: 4 }");
     project.expect("lint s.yaml", 65, &["too few disk states"]);

@@ -234,7 +234,7 @@ fn full_an_endless_loop_is_a_violation_unless_it_may_be_a_long_start_or_test() {
     project.describe(&["./loops", "computes"], server);
     assert!(
         project
-            .expect(&run, 1, "function: compact")
+            .expect(&format!("{run} --verbose"), 1, "function: compact")
             .contains("loops.c:9")
     );
     let replay = format!("{limit} squall replay reports/latest/x/0 --system system.yaml");
