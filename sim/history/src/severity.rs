@@ -1,4 +1,4 @@
-//! Judges how grave a line of a program's output is, by its level or else by its words. That chooses
+//! Classifies a line of a program's output by its level, or else by its words. The result chooses
 //! what reports quote, and never decides a verdict.
 
 /// The number of bytes at the start of a line that are searched.
@@ -167,7 +167,7 @@ impl Reading<'_> {
     }
 }
 
-/// Returns the severity of `line`, or `None` if it has neither a level nor a telling word.
+/// Returns the severity of `line`, or `None` if it has neither a level nor a word of failure.
 pub fn severity_of(line: &str) -> Option<LineSeverity> {
     use LineSeverity::{Error, Failure, Fatal, Routine, Warning};
     let text = line.trim();
