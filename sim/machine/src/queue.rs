@@ -43,6 +43,11 @@ impl Key {
     fn slot(self) -> usize {
         self.0 as usize % (1 << Key::SLOT_BITS)
     }
+
+    /// Returns whether the event has neither fired nor been cancelled.
+    fn is_pending(self, slots: &[Slot]) -> bool {
+        matches!(slots[self.slot()], Some((sequence, _)) if sequence == self.sequence())
+    }
 }
 
 /// An event in the machine's queue. In the variants for connections, `end` is 0 for the side that
@@ -85,11 +90,18 @@ pub(crate) enum TimerEvent {
     },
 }
 
+/// A pending event and its sequence number, or `None` if the slot is free.
+type Slot = Option<(u64, TimerEvent)>;
+
+/// The number of keys up to which removing the cancelled ones is not worth a pass over the heap.
+const SMALL_HEAP: usize = 64;
+
 #[derive(Default)]
 pub(crate) struct Queue {
-    /// The keys, earliest first. A cancelled event's key stays here until it reaches the front.
+    /// The keys, earliest first. A cancelled event's key stays here until it reaches the front, or
+    /// until such keys outnumber the others.
     order: BinaryHeap<Reverse<Key>>,
-    slots: Vec<Option<(u64, TimerEvent)>>,
+    slots: Vec<Slot>,
     free: Vec<usize>,
     next: u64,
     /// The time of the latest [`Queue::pop`].
@@ -127,7 +139,14 @@ impl Queue {
 
     /// Cancels an event. Returns false if it has already fired or been cancelled.
     pub(crate) fn cancel(&mut self, key: Key) -> bool {
-        self.take(key).is_some()
+        let was_pending = self.take(key).is_some();
+        // Most timers are timeouts, which are cancelled seconds before they would reach the front.
+        let pending = self.slots.len() - self.free.len();
+        if self.order.len() > SMALL_HEAP.max(2 * pending) {
+            self.order
+                .retain(|Reverse(key)| key.is_pending(&self.slots));
+        }
+        was_pending
     }
 
     #[inline(always)]
@@ -162,9 +181,7 @@ impl Queue {
 
     /// Asserts that every slot is either free or holds an event that is still in the heap.
     pub(crate) fn audit(&self) {
-        let is_pending = |Reverse(key): &&Reverse<Key>| {
-            self.slots[key.slot()].is_some_and(|(sequence, _)| sequence == key.sequence())
-        };
+        let is_pending = |Reverse(key): &&Reverse<Key>| key.is_pending(&self.slots);
         let pending = self.order.iter().filter(is_pending).count();
         let (free, slots) = (self.free.len(), self.slots.len());
         assert!(
@@ -178,7 +195,7 @@ impl Queue {
     fn first(&mut self) -> Option<Key> {
         loop {
             let Reverse(key) = *self.order.peek()?;
-            if matches!(self.slots[key.slot()], Some((sequence, _)) if sequence == key.sequence()) {
+            if key.is_pending(&self.slots) {
                 return Some(key);
             }
             self.order.pop();
@@ -229,6 +246,28 @@ mod tests {
         assert_eq!(queue.pop(SimTime(9)), Some(event(3)));
         assert_eq!(queue.pop(SimTime(9)), Some(event(1)));
         assert_eq!(queue.pop(SimTime(9)), None);
+    }
+
+    #[test]
+    fn discards_cancelled_keys_and_keeps_the_order_of_the_others() {
+        let mut queue = Queue::default();
+        let mut kept = Vec::new();
+        for id in 0..5000u64 {
+            let at = SimTime(id * 7919 % 101);
+            let key = queue.push(at, TimerEvent::Datagram { id });
+            if id.is_multiple_of(50) {
+                kept.push((at, id));
+            } else {
+                assert!(queue.cancel(key));
+                assert!(queue.order.len() <= SMALL_HEAP.max(2 * kept.len()));
+            }
+        }
+        queue.audit();
+        kept.sort();
+        for (at, id) in kept {
+            assert_eq!(queue.pop(at), Some(TimerEvent::Datagram { id }));
+        }
+        assert_eq!(queue.next_time(), None);
     }
 
     #[test]
