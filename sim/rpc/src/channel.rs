@@ -38,17 +38,22 @@ struct Link {
     not_before: LocalInstant,
 }
 
-/// A client's channel to one server. Clones share the connection.
-pub struct Channel<E: Env> {
+/// The part of a channel that its clones share. Every call clones its channel.
+struct Shared<E: Env> {
     net: E::Net,
     addr: SocketAddr,
     /// `addr` as the authority of a request URI.
     authority: Authority,
     options: Arc<ChannelOptions>,
-    link: Arc<Mutex<Link>>,
+    link: Mutex<Link>,
     /// The registry through which injected HTTP/2 faults reach this host's calls, or `None` if such
     /// faults are disabled.
     http2: Option<Arc<Http2>>,
+}
+
+/// A client's channel to one server. Clones share the connection.
+pub struct Channel<E: Env> {
+    shared: Arc<Shared<E>>,
     /// A header that this handle adds to every request, in addition to the one in the options.
     header: Option<(http::HeaderName, http::HeaderValue)>,
     /// A flag that is set when this handle, or a clone of it, passes a request to a connection.
@@ -59,17 +64,10 @@ pub struct Channel<E: Env> {
 
 impl<E: Env> Clone for Channel<E> {
     fn clone(&self) -> Self {
-        let (header, sent) = (self.header.clone(), self.sent.clone());
-        let (options, link, http2) = (self.options.clone(), self.link.clone(), self.http2.clone());
         Channel {
-            net: self.net.clone(),
-            addr: self.addr,
-            authority: self.authority.clone(),
-            options,
-            link,
-            http2,
-            header,
-            sent,
+            shared: self.shared.clone(),
+            header: self.header.clone(),
+            sent: self.sent.clone(),
             pacing: self.pacing.clone(),
         }
     }
@@ -88,13 +86,16 @@ impl<E: Env> Channel<E> {
             .to_string()
             .parse()
             .expect("a socket address is a valid URI authority");
-        Channel {
+        let shared = Shared {
             net,
             addr,
             authority,
             options: Arc::new(options),
-            link: Arc::new(Mutex::new(link)),
+            link: Mutex::new(link),
             http2: E::http2(),
+        };
+        Channel {
+            shared: Arc::new(shared),
             header: None,
             sent: None,
             pacing: None,
@@ -130,14 +131,16 @@ impl<E: Env> Channel<E> {
     /// Returns the time at which data last arrived from the server, or `None` if no connection is
     /// open.
     pub fn last_received(&self) -> Option<LocalInstant> {
-        Some(self.current_connection()?.last_received())
+        Some(self.shared.current_connection()?.last_received())
     }
 
     /// Returns the server's address.
     pub fn addr(&self) -> SocketAddr {
-        self.addr
+        self.shared.addr
     }
+}
 
+impl<E: Env> Shared<E> {
     /// Returns the open connection, or `None` if there is none or another call is connecting.
     fn current_connection(&self) -> Option<RequestSender> {
         let mut link = self.link.try_lock().ok()?;
@@ -204,13 +207,18 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
     }
 
     fn call(&mut self, mut request: http::Request<Body>) -> Self::Future {
-        let mut channel = self.clone();
+        let Channel {
+            shared,
+            header,
+            sent,
+            pacing,
+        } = self.clone();
         let requested = request
             .headers()
             .get(&deadline::HEADER)
             .and_then(|v| v.to_str().ok())
             .and_then(parse_timeout);
-        let limit = requested.or(channel.options.default_deadline);
+        let limit = requested.or(shared.options.default_deadline);
         if let (None, Some(limit)) = (requested, limit) {
             let value = format_timeout(limit)
                 .parse()
@@ -218,35 +226,35 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
             request
                 .headers_mut()
                 .insert(&deadline::RESPONSE_HEADER, value);
-        } else if !channel.options.whole_answers
+        } else if !shared.options.whole_answers
             && let Some(value) = request.headers_mut().remove(&deadline::HEADER)
         {
             request
                 .headers_mut()
                 .insert(&deadline::RESPONSE_HEADER, value);
         }
-        for (name, value) in channel.options.header.iter().chain(&channel.header) {
+        for (name, value) in shared.options.header.iter().chain(&header) {
             request.headers_mut().insert(name, value.clone());
         }
         let deadline = limit.map(|limit| E::now() + limit);
         let whole = requested
             .and(deadline)
-            .filter(|_| channel.options.whole_answers);
+            .filter(|_| shared.options.whole_answers);
         Box::pin(async move {
             let path = request.uri().path_and_query().cloned();
             let mut uri = http::uri::Parts::default();
             uri.scheme = Some(http::uri::Scheme::HTTP);
-            uri.authority = Some(channel.authority.clone());
+            uri.authority = Some(shared.authority.clone());
             uri.path_and_query = path;
             *request.uri_mut() =
                 http::Uri::from_parts(uri).map_err(|e| Status::internal(e.to_string()))?;
             *request.version_mut() = http::Version::HTTP_2;
 
-            let ready = match channel.current_connection() {
+            let ready = match shared.current_connection() {
                 Some(requests) => Some(Ok(requests)),
                 // Connecting is rare, so its future is boxed to keep the future of every call
                 // small.
-                None => Box::pin(within::<E, _>(deadline, channel.ready())).await,
+                None => Box::pin(within::<E, _>(deadline, shared.ready())).await,
             };
             let requests = match ready {
                 Some(Ok(requests)) => requests,
@@ -254,18 +262,17 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
                 None => {
                     return Err(never_sent(
                         Code::DeadlineExceeded,
-                        format!("timed out connecting to {}", channel.addr),
+                        format!("timed out connecting to {}", shared.addr),
                     ));
                 }
             };
-            if let Some(sent) = &channel.sent {
+            if let Some(sent) = &sent {
                 sent.store(true, Ordering::Relaxed);
             }
-            let call = channel
+            let call = shared
                 .http2
                 .as_ref()
                 .map(|http2| http2.register_call(E::now()));
-            let pacing = channel.pacing.take();
             let response = match &call {
                 None => within::<E, _>(deadline, requests.send::<E>(request, pacing)).await,
                 Some(call) => Box::pin(within::<E, _>(
@@ -280,7 +287,7 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
                 Some(Err(e)) => Err(status_of(&e)),
                 None => Err(Status::deadline_exceeded(format!(
                     "the request to {} timed out",
-                    channel.addr
+                    shared.addr
                 ))),
             }
         })
