@@ -73,13 +73,44 @@ fn text(bytes: &[u8]) -> String {
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct ChangesTable(bool);
 
+/// A decoder of Huffman-coded strings that remembers its results. Decoding hashes every bit, and a
+/// gRPC client repeats the path in blocks whose other fields differ.
+struct Huffman {
+    decoder: HuffmanDecoder,
+    known: BTreeMap<Vec<u8>, Vec<u8>>,
+}
+
+impl Huffman {
+    /// The number of remembered strings at which all are forgotten.
+    const KNOWN_MAX: usize = 256;
+
+    fn new() -> Huffman {
+        Huffman {
+            decoder: HuffmanDecoder::new(),
+            known: BTreeMap::new(),
+        }
+    }
+
+    fn decode(&mut self, coded: &[u8]) -> Option<Vec<u8>> {
+        if let Some(text) = self.known.get(coded) {
+            return Some(text.clone());
+        }
+        let text = self.decoder.decode(coded).ok()?;
+        if self.known.len() == Huffman::KNOWN_MAX {
+            self.known.clear();
+        }
+        self.known.insert(coded.to_vec(), text.clone());
+        Some(text)
+    }
+}
+
 /// Rewrites a header block (RFC 7541, section 6) without Huffman coding. Returns `None` if the
 /// block is malformed.
 ///
 /// The library's decoder rebuilds its Huffman tables for every string, which would take a fifth of
 /// a traced run's time.
 fn expand_huffman(mut block: &[u8]) -> Option<(Vec<u8>, ChangesTable)> {
-    thread_local!(static HUFFMAN: RefCell<HuffmanDecoder> = RefCell::new(HuffmanDecoder::new()));
+    thread_local!(static HUFFMAN: RefCell<Huffman> = RefCell::new(Huffman::new()));
     const HUFFMAN_CODED: u8 = 0x80;
     let (mut plain, mut changes) = (vec![], false);
     while let Some(first) = block.first() {
@@ -105,7 +136,7 @@ fn expand_huffman(mut block: &[u8]) -> Option<(Vec<u8>, ChangesTable)> {
             let (text, rest) = block.split_at_checked(length)?;
             block = rest;
             if coded {
-                let text = HUFFMAN.with_borrow_mut(|code| code.decode(text)).ok()?;
+                let text = HUFFMAN.with_borrow_mut(|code| code.decode(text))?;
                 write_length(&mut plain, text.len());
                 plain.extend_from_slice(&text);
             } else {
