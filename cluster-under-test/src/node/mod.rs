@@ -240,13 +240,8 @@ impl<E: Env> Node<E> {
         self.clients
     }
 
-    /// Returns a function that reports each Raft group's applied index and a hash of its store. The
+    /// Returns a function that calls `read` with each Raft group's applied index and store. The
     /// function stays valid after the node stops.
-    pub fn state_reader(&self) -> impl Fn() -> Vec<(u64, u64)> + Send + 'static {
-        self.store_reader(|applied, store| (applied, store.full_hash()))
-    }
-
-    /// Returns a function that calls `read` with each Raft group's applied index and store.
     pub fn store_reader<T: 'static>(
         &self,
         read: fn(u64, &Store) -> T,

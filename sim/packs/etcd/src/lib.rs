@@ -15,6 +15,7 @@ mod measures;
 mod methods;
 mod params;
 mod protocol;
+mod store_hash;
 mod suite;
 mod transport;
 
@@ -46,6 +47,7 @@ use std::{
     sync::{Arc, OnceLock},
     time::Duration,
 };
+use store_hash::full_hash;
 
 /// The pack for the built-in etcd-style cluster.
 pub struct Etcd;
@@ -193,7 +195,7 @@ impl Nodes for ClusterNodes {
                     reporter.report(leaderless_report(continues))
                 });
             }
-            let read_states = running.state_reader();
+            let read_states = running.store_reader(|applied, store| (applied, full_hash(store)));
             node.on_probe(move || {
                 let states = (0..).zip(read_states());
                 states
