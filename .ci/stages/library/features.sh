@@ -3,7 +3,7 @@
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../../lib.sh"
 
-cargo clippy --package xtask --all-targets --features protogen --locked -- -D warnings
+cargo clippy --package xtask --all-targets --features protogen,floor --locked -- -D warnings
 for feature in '' harness cluster cli; do
   cargo clippy --package squall --no-default-features --features "$feature" --locked -- -D warnings
 done
