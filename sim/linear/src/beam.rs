@@ -20,6 +20,7 @@ use crate::{
     decision::{Decision, Progress, Watchdog},
     model::{CallOf, Context, Model, OpKind},
     states::States,
+    work::SearchMeter,
 };
 use rustc_hash::FxHashMap;
 use std::collections::{BTreeSet, VecDeque};
@@ -92,6 +93,7 @@ struct Search<'c, M: Model> {
     /// The steps of all partial linearizations, as `(call, previous step)`.
     steps: Vec<(u32, u32)>,
     visits: u64,
+    meter: SearchMeter,
     width: usize,
     /// The threshold for garbage collection: unused states are freed once this many states are
     /// interned.
@@ -297,6 +299,7 @@ impl<'c, M: Model> Search<'c, M> {
             allowed: vec![],
             steps: vec![],
             visits: 0,
+            meter: SearchMeter::default(),
             width,
             collect_at: UNUSED_STATES_MAX,
         }
@@ -445,6 +448,7 @@ impl<'c, M: Model> Search<'c, M> {
             };
             // Count a visit as more work if many classes have to be tried.
             (self.visits, expanded) = (self.visits + 1 + classes.len() as u64 / 8, expanded + 1);
+            self.meter.add_steps(1 + open.len() + classes.len());
             if expanded % 256 == 0 && !watchdog(self.progress(event)) {
                 return None;
             }

@@ -82,6 +82,7 @@ mod stream;
 mod trace;
 pub mod txn;
 mod verdict;
+mod work;
 
 pub use brute_force::{replay, some_order_exists};
 pub use call::{Call, CallId, NEVER, SimplifiedHistory};
@@ -104,3 +105,4 @@ pub use models::{
 };
 pub use raw::{RawCall, RawHistory, RawOutcome, Remark, Value};
 pub use stream::IncrementalChecker;
+pub use work::{SearchMeter, take_search_work};

@@ -2,7 +2,7 @@
 //!
 //! A unit is about one system call; `squall_machine` counts them. Every function that simulates
 //! charges the calling thread and the process, and so does the reply of a worker. [`metered`] therefore
-//! gives the work of any procedure, with all of its reruns.
+//! gives the work of any procedure, with all of its reruns and the searches of their checkers.
 //!
 //! Work is *shared* if a process does it once for many runs, as it boots a template. How often that
 //! happens depends on the number of jobs, so no decision of a sweep rests on it.
@@ -58,10 +58,18 @@ pub(crate) fn adopt(spent: Spent) {
     });
 }
 
+/// Charges the searches that checkers have done on this thread.
+fn charge_searches() {
+    let own = squall_linear::take_search_work();
+    charge(Spent { own, shared: 0 });
+}
+
 /// Calls `procedure`, and also returns the work that it was charged.
 pub(crate) fn metered<T>(procedure: impl FnOnce() -> T) -> (T, Spent) {
+    charge_searches();
     let before = OF_THREAD.get();
     let result = procedure();
+    charge_searches();
     let after = OF_THREAD.get();
     let own = after.own - before.own;
     let shared = after.shared - before.shared;
@@ -192,6 +200,15 @@ mod tests {
             shared(|| charge_run(0, 1_900));
         });
         assert_eq!((spent.own, spent.shared), (500, 2_000));
+    }
+
+    #[test]
+    fn the_search_of_a_checker_is_charged_to_its_own_procedure() {
+        let search = || squall_linear::SearchMeter::default().add_steps(1 << 20);
+        search();
+        let ((), idle) = metered(|| ());
+        let ((), busy) = metered(search);
+        assert!(idle.own == 0 && busy.own > 100, "{idle:?} {busy:?}");
     }
 
     #[test]

@@ -2,7 +2,7 @@
 //! calls as a `u64` bit mask.
 
 use super::transitions::WORD;
-use crate::bits::ones;
+use crate::{bits::ones, work::SearchMeter};
 
 pub(super) const NO_INDEX: u32 = u32::MAX;
 
@@ -42,6 +42,7 @@ pub(super) struct ConfigSet {
     /// An entry is valid only if the state's bit is set in `states`.
     last: [u32; WORD],
     states: u64,
+    pub(super) meter: SearchMeter,
 }
 
 impl ConfigSet {
@@ -50,6 +51,7 @@ impl ConfigSet {
             all: vec![],
             last: [NO_INDEX; WORD],
             states: 0,
+            meter: SearchMeter::default(),
         }
     }
 
@@ -64,16 +66,20 @@ impl ConfigSet {
     #[inline]
     fn is_dominated(&mut self, config: &Config, observers: u64) -> bool {
         let mut at = self.last[config.state as usize];
+        let mut compared = 0;
         while let Some(other) = self.all.get_mut(at as usize) {
             at = other.previous;
+            compared += 1;
             if other.dominated {
                 continue;
             }
             if other.dominates(config, observers) {
+                self.meter.add_comparisons(compared);
                 return true;
             }
             other.dominated = config.dominates(other, observers);
         }
+        self.meter.add_comparisons(compared);
         false
     }
 

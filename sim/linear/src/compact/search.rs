@@ -388,6 +388,7 @@ impl Search {
             }
             let candidates = self.open & !config.done;
             let legal = self.legal_in(transitions, config.state, candidates, 0)?;
+            self.seen.meter.add_steps(1);
             for other in ones(0, legal) {
                 if self.returns_earlier[other as usize] & !config.done != 0 {
                     continue;

@@ -1,7 +1,10 @@
 //! Defines a configuration of the general search (a model state plus the calls linearized to reach
 //! it), and a set of configurations that drops redundant ones.
 
-use crate::bits::{Bits, CountsTable};
+use crate::{
+    bits::{Bits, CountsTable},
+    work::SearchMeter,
+};
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
@@ -46,6 +49,7 @@ pub(super) struct ConfigSet {
     /// For each state beyond the first `CACHED_STATES`, the index of the configuration most
     /// recently added with that state. This map is built only once the set is large.
     pub(super) by_state: FxMap<u32, u32>,
+    pub(super) meter: SearchMeter,
 }
 
 /// The size below which a set is scanned instead of being indexed by state.
@@ -59,6 +63,7 @@ impl Default for ConfigSet {
             all: vec![],
             last: [NO_INDEX; CACHED_STATES],
             by_state: FxMap::default(),
+            meter: SearchMeter::default(),
         }
     }
 }
@@ -92,18 +97,21 @@ impl ConfigSet {
             return;
         }
         let mut at = self.last_in(config.state);
+        let mut compared = 0;
         while at != NO_INDEX {
             let other = &mut self.all[at as usize];
             at = other.previous;
+            compared += 1;
             if other.state != DOMINATED {
                 if dominates(other, &config, observers, used) {
-                    return;
+                    return self.meter.add_comparisons(compared);
                 }
                 if dominates(&config, other, observers, used) {
                     other.state = DOMINATED;
                 }
             }
         }
+        self.meter.add_comparisons(compared);
         self.push(config);
     }
 

@@ -130,6 +130,7 @@ impl<M: Model> Engine<M> {
                     candidates.push(other);
                 }
             }
+            (self.seen.meter).add_steps(1 + candidates.len() + self.classes.len());
             for &other in &candidates {
                 let indeterminate = (other != call).then_some(&successors[..]);
                 let Some(next) = self.linearize(context, &config, other, indeterminate) else {

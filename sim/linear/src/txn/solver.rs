@@ -9,7 +9,10 @@
 //! conflict that depends on no guess proves that no order exists.
 
 use super::{dag::Dag, parse::NONE};
-use crate::decision::{Progress, Watchdog};
+use crate::{
+    decision::{Progress, Watchdog},
+    work::SearchMeter,
+};
 
 /// The maximum number of graph nodes that a proof records as evidence for the explanation of an
 /// anomaly.
@@ -182,6 +185,10 @@ impl Solver<'_> {
             return Err(Failure::Exhausted);
         }
         if self.dag.work >= self.next_poll {
+            if self.next_poll > 0 {
+                let since_poll = self.dag.work + POLL_INTERVAL - self.next_poll;
+                SearchMeter::default().add_comparisons(since_poll as usize);
+            }
             self.next_poll = self.dag.work + POLL_INTERVAL;
             if !(self.watchdog)(Progress {
                 visits: self.dag.work,

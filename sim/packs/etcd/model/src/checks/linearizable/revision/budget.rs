@@ -2,7 +2,7 @@
 //! stuck.
 
 use super::{CheckFailure, Step, mismatch::DeadEnd, stopped};
-use squall_linear::{Progress, frontier::Watchdog};
+use squall_linear::{Progress, SearchMeter, frontier::Watchdog};
 
 /// The maximum number of revisions that one search replays, over all its paths.
 pub(super) const STEPS_MAX: u64 = 3_000_000;
@@ -14,6 +14,9 @@ pub(super) const CANDIDATES_MAX: usize = 20_000_000;
 /// The number of search steps (revisions replayed or writes tried) between two polls of the
 /// watchdog.
 pub(in super::super) const WATCHDOG_INTERVAL: u64 = 256;
+
+/// The number of steps of the generic search that cost about as much as one of this search.
+const STEPS_PER_VISIT: usize = 4;
 
 /// The approximate maximum memory for visited states and the current path, in bytes.
 const TRIED_BYTES_MAX: usize = 200 << 20;
@@ -34,6 +37,7 @@ pub(super) struct Budget {
     pub(super) path_bytes: usize,
     /// Whether the watchdog stopped the search.
     pub(super) stopped: bool,
+    pub(super) meter: SearchMeter,
 }
 
 impl Budget {
@@ -41,6 +45,7 @@ impl Budget {
     /// or the watchdog stopped it.
     pub(super) fn record_visit_and_is_spent(&mut self, at: u64, watchdog: Watchdog<'_>) -> bool {
         self.visits += 1;
+        self.meter.add_steps(STEPS_PER_VISIT);
         self.stopped = self.visits.is_multiple_of(WATCHDOG_INTERVAL)
             && !watchdog(Progress {
                 visits: self.visits,

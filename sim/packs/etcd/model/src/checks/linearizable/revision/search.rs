@@ -210,7 +210,9 @@ impl<'o> Engine<'o> {
                         .and_then(|()| self.check_reads(revision, &store))
                 }
                 None => {
-                    budget.candidates += self.classes.len() + store.state.keys.len();
+                    let candidates = self.classes.len() + store.state.keys.len();
+                    budget.candidates += candidates;
+                    budget.meter.add_steps(candidates);
                     let mut choices = self.choices(revision, &store, invoked_at);
                     match order {
                         Order::ByInvocation => choices.dyn_sort_by_key(|choice| {
