@@ -42,6 +42,7 @@ pub struct GeneratedHistory {
     busy: usize,
     time: u64,
     ended: bool,
+    has_deletes: bool,
 }
 
 /// Returns an iterator over the history that `spec` describes.
@@ -56,10 +57,18 @@ pub fn generate(spec: HistorySpec) -> GeneratedHistory {
         busy: 0,
         time: 0,
         ended: false,
+        has_deletes: true,
     }
 }
 
 impl GeneratedHistory {
+    /// Makes the clients put a value where they would delete one.
+    #[cfg(test)]
+    pub(crate) fn without_deletes(mut self) -> GeneratedHistory {
+        self.has_deletes = false;
+        self
+    }
+
     fn op(&mut self, id: u64) -> Op {
         let key = format!("k{}", self.rng.below(self.spec.keys));
         let value = format!("v{id}");
@@ -86,7 +95,8 @@ impl GeneratedHistory {
                 };
                 Op::Cas { key, expect, value }
             }
-            _ => Op::Delete { key },
+            _ if self.has_deletes => Op::Delete { key },
+            _ => Op::Put { key, value },
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The entry point for `squall check --model kv`, which checks a history as one key-value store.
 
 use super::{
-    Store,
+    Store, has_revisions,
     minimal::{Effort, MinimalCore, minimize},
     revision::{self, CheckFailure, Contradiction},
     store_calls,
@@ -23,10 +23,7 @@ pub fn check_kv(ops: &[CompletedOp], options: &mut Options<'_>) -> CheckResult {
         verdict,
         remarks: vec![],
     };
-    let with_revisions = modelled
-        .iter()
-        .all(|op| op.output().is_none() || op.position.is_some());
-    if with_revisions {
+    if has_revisions(&modelled) {
         let found = match revision::check_history(&modelled, &out_of_model, &mut *options.watchdog)
         {
             Ok(fills) if options.order => {

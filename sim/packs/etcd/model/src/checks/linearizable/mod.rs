@@ -5,7 +5,7 @@
 //!
 //! * If it has only gets, puts and compare-and-swaps, each key is checked separately as a register,
 //!   because linearizability is a local property. `unobserved` first merges most writes whose
-//!   outcome is unknown.
+//!   outcome is unknown. That search is skipped if the revisions already give a linearization.
 //! * With deletes, ranges or transactions, the whole store is one object. If responses report
 //!   revisions, these determine the order: `quick` replays the history in one pass, and `revision`
 //!   runs an exact search if that is inconclusive.
@@ -77,6 +77,10 @@ const VISITS_MAX: u64 = 20_000_000;
 /// The approximate maximum memory that one search may use, in bytes.
 const BYTES_MAX: usize = 2 << 30;
 
+/// The number of search states for each operation that are spent on revisions before registers are
+/// searched.
+const BRIEF_VISITS_PER_OP: u64 = 16;
+
 /// The most unknown outcomes on one key that are searched as they are, so that a witness can name
 /// their values.
 const UNMERGED_MAX: usize = 12;
@@ -101,11 +105,11 @@ fn check(view: &View<'_>) -> Verdict {
         )
     };
     if !ops.iter().any(spans_keys) {
+        if revisions_give_order(&ops, &out_of_model) {
+            return Verdict::Valid;
+        }
         check_keys(&ops)
-    } else if ops
-        .iter()
-        .all(|op| op.output().is_none() || op.position.is_some())
-    {
+    } else if has_revisions(&ops) {
         match revision::check_history(&ops, &out_of_model, &mut unlimited) {
             Ok(_) => Verdict::Valid,
             Err(CheckFailure::Unknown(why)) => Verdict::Unknown(why),
@@ -116,6 +120,20 @@ fn check(view: &View<'_>) -> Verdict {
     } else {
         check_store(&ops)
     }
+}
+
+/// Returns whether every response reports a revision.
+fn has_revisions(ops: &[CompletedOp]) -> bool {
+    ops.iter()
+        .all(|op| op.output().is_none() || op.position.is_some())
+}
+
+/// Returns whether a brief check finds a linearization in the order of the revisions. `false` proves
+/// nothing about registers, whose values may be right although the revisions are wrong.
+fn revisions_give_order(ops: &[CompletedOp], out_of_model: &OutOfModel) -> bool {
+    let visits_max = BRIEF_VISITS_PER_OP * ops.len() as u64;
+    let mut is_brief = |progress: Progress| progress.visits <= visits_max;
+    has_revisions(ops) && revision::check_history(ops, out_of_model, &mut is_brief).is_ok()
 }
 
 /// Builds the witness for a contradiction, with an explanation and, if one is found, a minimal set
@@ -446,7 +464,74 @@ fn witness(key: &str, ops: &[CompletedOp], why: &Counterexample) -> Witness {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::checks::generate::{HistorySpec, generate};
     use crate::ops::{ClientId, Entry, EntryKind, KeyValue, Read, SimTime};
+    use squall_linear::take_search_work;
+
+    /// Returns a valid history of gets, puts and compare-and-swaps, with revisions.
+    fn register_history(seed: u64, clients: u64, keys: u64, ops: u64) -> Vec<Entry> {
+        let spec = HistorySpec {
+            ops,
+            clients,
+            keys,
+            unknown_per_mille: 30,
+            ranges_per_mille: 0,
+            seed,
+        };
+        generate(spec).without_deletes().collect()
+    }
+
+    #[test]
+    fn revisions_do_not_change_the_verdict_on_registers() {
+        let mut counts = BTreeMap::new();
+        for seed in 0..1_000 {
+            let mut history = register_history(seed, 1 + seed % 4, 1 + seed % 2, 16);
+            let mut rng = crate::ops::stream(seed, "damage");
+            let damaged = rng.below(history.len() as u64) as usize;
+            if let EntryKind::Ok {
+                output, position, ..
+            } = &mut history[damaged].what
+            {
+                let value = Some(format!("v{}", rng.below(16)));
+                match (rng.below(5), &mut *output) {
+                    (0, _) => *position = Some(rng.below(10)),
+                    (1, Output::Done) => *output = Output::Got { value },
+                    (1, _) => *output = Output::Done,
+                    (_, Output::Got { value: held }) => *held = value.filter(|_| seed % 3 > 0),
+                    (_, Output::Swapped { yes }) => *yes = !*yes,
+                    _ => {}
+                }
+            }
+            let view = View::new(&history);
+            let searched = check_keys(view.ops());
+            assert_eq!(check(&view), searched, "seed {seed}");
+            let is_skipped = revisions_give_order(view.ops(), &OutOfModel::default());
+            *counts.entry((searched.as_str(), is_skipped)).or_insert(0) += 1;
+        }
+        for case in [("valid", true), ("valid", false), ("invalid", false)] {
+            assert!(counts[&case] >= 20, "{counts:?}");
+        }
+    }
+
+    #[test]
+    fn many_clients_on_one_key_need_no_search() {
+        let history = register_history(1, 200, 1, 2_000);
+        take_search_work();
+        assert_eq!(check(&View::new(&history)), Verdict::Valid);
+        assert_eq!(take_search_work(), 0);
+    }
+
+    #[test]
+    fn a_search_of_registers_counts_as_work() {
+        let history = register_history(1, 20, 1, 200);
+        let work = || {
+            assert_eq!(check_keys(View::new(&history).ops()), Verdict::Valid);
+            take_search_work()
+        };
+        take_search_work();
+        let first = work();
+        assert!(first > 0 && work() == first, "{first}");
+    }
 
     #[test]
     fn failed_operations_are_left_out() {
