@@ -24,6 +24,7 @@ mod calibrate;
 mod crash_points;
 mod draft;
 mod failures;
+mod hashed;
 mod noted;
 mod observed;
 pub(crate) mod places;

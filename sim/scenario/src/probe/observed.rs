@@ -2,8 +2,9 @@
 
 use super::{
     assertions::{Reached, summarize},
+    hashed::site_patterns,
     stack::Stack,
-    temporary::{is_disposable, pattern_of, scratch_files},
+    temporary::{is_disposable, scratch_files},
     winners,
 };
 use crate::{Plan, Spec, model::Places, requests::Recording, topology::Topology};
@@ -313,12 +314,13 @@ impl Observed {
     /// Adds the calls with which nodes changed files.
     pub fn add_calls(&mut self, records: &[CallRecord]) {
         let scratch = scratch_files(records);
+        let patterns = site_patterns(records);
         self.changes.extend(records.iter().map(|record| Change {
             at: elapsed(record.at),
             node: record.node,
             site: ChangeSite {
                 call: record.call,
-                path: pattern_of(&record.path),
+                path: patterns[&*record.path].clone(),
             },
             in_recovery: record.in_recovery,
             is_scratch: is_disposable(&record.path)
