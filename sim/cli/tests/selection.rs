@@ -71,6 +71,18 @@ fn the_smallest_sweep_runs_the_regressions() {
 }
 
 #[test]
+fn a_dry_run_of_a_sweep_runs_no_probe() {
+    let project = Project::new();
+    let points = format!("{SCENARIO}crash_points: {{ states: [killed] }}\n");
+    project.write("mine/reads.yaml", &points);
+    for (option, seeds) in [("", "all"), (" --count 3", "3")] {
+        let line = format!("sweep --no-regressions --dry-run{option}");
+        let listed = project.expect(&line, 0, &format!("reads\t{seeds}\t"));
+        assert!(!listed.contains("probe run"), "{listed}");
+    }
+}
+
+#[test]
 fn a_regression_of_a_renamed_system_is_an_error() {
     let project = Project::new();
     // The second name resembles those that `squall test` generates.

@@ -144,8 +144,12 @@ pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Res
         let sweep = match args.resume_dir()? {
             Some(dir) => PreparedSweep::resume(&dir, &args.options(), systems)?,
             None => {
-                let sweep =
-                    PreparedSweep::new(&args.selection()?, &args.options(), systems, &on_event)?;
+                let (selection, options) = (args.selection()?, args.options());
+                let sweep = if args.dry_run {
+                    PreparedSweep::unmeasured(&selection, &options, systems, &on_event)?
+                } else {
+                    PreparedSweep::new(&selection, &options, systems, &on_event)?
+                };
                 let sweep = if args.seeds.is_explicit() {
                     sweep
                 } else {
@@ -176,7 +180,12 @@ pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Res
         if args.dry_run {
             for selected in sweep.scenarios() {
                 let file = CommandLine::quote(&selected.file.0);
-                println!("{}\t{}\t{file}", selected.scenario, selected.seeds);
+                let seeds = if !args.seeds.has_count() && sweep.is_enumerated(&selected.scenario) {
+                    "all".to_string()
+                } else {
+                    selected.seeds.to_string()
+                };
+                println!("{}\t{seeds}\t{file}", selected.scenario);
             }
             return Ok(Exit::Ok);
         }

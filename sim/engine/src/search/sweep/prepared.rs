@@ -62,6 +62,15 @@ pub struct PreparedSweep {
     listings: Changes,
     /// The CPU-seconds of the probes.
     calibration_s: f64,
+    /// The names of the scenarios that have a seed for each crash point, or each pair and cut.
+    enumerated: Vec<String>,
+}
+
+/// Whether preparing a sweep runs its probes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Probes {
+    Run,
+    Skip,
 }
 
 /// The runs of a sweep, and its manifest with the seeds that were added.
@@ -79,7 +88,21 @@ impl PreparedSweep {
         on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
     ) -> Result<PreparedSweep, Error> {
         let files = selection.files(&options.reports, systems, on_event)?;
-        PreparedSweep::prepare(Manifest::new(&files, selection)?, None, options, systems)
+        let manifest = Manifest::new(&files, selection)?;
+        PreparedSweep::prepare(manifest, None, options, systems, Probes::Run)
+    }
+
+    /// Like [`PreparedSweep::new`], but simulates nothing. The result is only fit to list its
+    /// [`scenarios`](PreparedSweep::scenarios), because their plans would lack the results of probes.
+    pub fn unmeasured(
+        selection: &Selection,
+        options: &SweepOptions,
+        systems: &Systems,
+        on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
+    ) -> Result<PreparedSweep, Error> {
+        let files = selection.files(&options.reports, systems, on_event)?;
+        let manifest = Manifest::new(&files, selection)?;
+        PreparedSweep::prepare(manifest, None, options, systems, Probes::Skip)
     }
 
     /// Prepares to continue the sweep in `dir`, such as `reports/latest`.
@@ -97,7 +120,7 @@ impl PreparedSweep {
             Err(_) => dir.to_path_buf(),
         };
         let manifest = Manifest::read_for_resume(&dir)?;
-        PreparedSweep::prepare(manifest, Some(dir), options, systems)
+        PreparedSweep::prepare(manifest, Some(dir), options, systems, Probes::Run)
     }
 
     fn prepare(
@@ -105,6 +128,7 @@ impl PreparedSweep {
         resumed_dir: Option<PathBuf>,
         options: &SweepOptions,
         systems: &Systems,
+        probes: Probes,
     ) -> Result<PreparedSweep, Error> {
         if let Some(dir) = &resumed_dir
             && !manifest.system_options.is_empty()
@@ -130,6 +154,7 @@ impl PreparedSweep {
         let super::selection::Entries {
             mut scenarios,
             environment,
+            enumerated,
         } = load_entries(files, &manifest.bugs, systems)?;
         let start_s = process_cpu_s();
         let mut dry_runs = DryRuns::default();
@@ -139,7 +164,7 @@ impl PreparedSweep {
                 entry.seed_count = stored.seed_count;
                 entry.feedback = stored.feedback;
                 entry.extra_seeds = std::mem::take(&mut stored.extra_seeds);
-            } else if entry.plan.is_none() {
+            } else if entry.plan.is_none() && probes == Probes::Run {
                 let loaded = dry_runs.load(&entry.path, &[], systems)?;
                 entry.measurements = loaded.scenario.measurements();
             }
@@ -180,6 +205,7 @@ impl PreparedSweep {
             lines: None,
             listings,
             calibration_s,
+            enumerated,
         })
     }
 
@@ -192,6 +218,11 @@ impl PreparedSweep {
                 .and_then(|measured| measured.seeds_needed());
         }
         self
+    }
+
+    /// Returns whether probes decide how many seeds cover the scenario with this name.
+    pub fn is_enumerated(&self, scenario: &str) -> bool {
+        self.enumerated.iter().any(|name| name == scenario)
     }
 
     /// Lets the scenarios that have `swarm.feedback` choose their seeds. The selection's range then

@@ -214,6 +214,8 @@ fn write_with_sensitivity(
 
 /// The manifest entries of some files, and the environment of their systems.
 pub(crate) struct Entries {
+    /// The names of the scenarios that have a seed for each crash point, or each pair and cut.
+    pub(crate) enumerated: Vec<String>,
     pub(crate) scenarios: Vec<ScenarioEntry>,
     pub(crate) environment: Environment,
 }
@@ -243,9 +245,16 @@ pub(crate) fn load_entries<'a>(
     let entry = |(path, scenario): &(&Path, Scenario)| entry_of(path, scenario, systems);
     let is_used = |name: &str| loaded.iter().any(|(_, scenario)| scenario.system == name);
     let packs = systems.all().iter().filter(|pack| is_used(pack.name()));
+    let enumerated = loaded
+        .iter()
+        .map(|(_, scenario)| scenario)
+        .filter(|scenario| {
+            scenario.expect == Expect::Valid && !scenario.has_random_seeds() && !is_plan(scenario)
+        });
     Ok(Entries {
         scenarios: loaded.iter().map(entry).collect(),
         environment: inputs::environment(packs),
+        enumerated: enumerated.map(|scenario| scenario.name.clone()).collect(),
     })
 }
 

@@ -64,6 +64,7 @@ impl PreparedSweep {
             lines: None,
             listings: Default::default(),
             calibration_s: 0.0,
+            enumerated: entries.enumerated,
         })
     }
 
