@@ -95,6 +95,7 @@ mod reports;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod requests;
 mod same_sweeps;
+mod scaling;
 mod scenario_input;
 mod score;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

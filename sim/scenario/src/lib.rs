@@ -68,7 +68,7 @@ pub use plan::{NotAPlan, Plan};
 pub use planning::{
     outline::{ChainShare, Outline, Outliner, has_feedback},
     plan,
-    prospects::{ForeseenGap, SPARED},
+    prospects::{ForeseenGap, PlanIndex, SPARED},
 };
 pub use probe::places::{profile_plan, set_places};
 pub use reachability::OmittedKind;

@@ -14,7 +14,7 @@ use squall_history::{
     Event, NodeEvent, Op,
     calls::{CallFilter, CallPoint, Callers, FileCall},
 };
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 /// The fix for an entry that needs something which the scenario lacks.
 const MISSING: &str = "remove this entry, or add the missing fault, workload or setting";
@@ -62,6 +62,7 @@ impl Reachability {
 
     fn without_search(scenario: &Spec, is_plan: bool) -> Reachability {
         let written = scenario.faults.iter().map(|entry| entry.fault.kind());
+        let written = BTreeSet::from_iter(written).into_iter();
         let kinds = written.filter_map(faults::find).collect();
         let ops = scenario
             .workloads
@@ -360,9 +361,11 @@ impl ScenarioFile {
         Reachability::of(self).events(self)
     }
 
-    /// Returns the reason why `event`, which may represent calls, cannot occur in this scenario.
-    pub(crate) fn why_never(&self, event: Event) -> Option<&'static str> {
-        Reachability::of(self).why_never_triggered(self, event)
+    /// Returns a function that gives the reason why an event, which may represent calls, cannot occur
+    /// in this scenario.
+    pub(crate) fn why_never(&self) -> impl Fn(Event) -> Option<&'static str> {
+        let possible = Reachability::of(self);
+        move |event| possible.why_never_triggered(self, event)
     }
 
     /// Returns the reason why the scenario's swarm never draws faults of this kind, or `None` if it

@@ -296,11 +296,11 @@ impl RunResult {
 
     /// Describes the claim `name` if the run has not tested it, unless that is accepted.
     pub fn describe_gap(&self, name: &str) -> Option<String> {
-        let is_accepted = self.accepted_gaps.iter().any(|accepted| accepted == name);
+        let is_accepted = || self.accepted_gaps.iter().any(|accepted| accepted == name);
         let claim = self.claims.get(name)?;
         let reason = Some(&*claim.reason).filter(|reason| !reason.is_empty());
         let reason = reason.unwrap_or("this seed did not draw it");
-        (!is_accepted && !self.has_tested(name))
+        (!self.has_tested(name) && !is_accepted())
             .then(|| describe_gap(&[name.to_string()], "this run", reason))
     }
 }

@@ -18,7 +18,10 @@ use crate::{
     yaml::{Diagnostic, SourceLocation},
 };
 use squall_history::EventSubject;
-use std::time::Duration;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 /// The limits that a fault must stay within. A limit is `None` if it is not known.
 #[derive(Clone, Copy)]
@@ -185,8 +188,15 @@ pub(crate) fn check_names(
     of_steps: &[&str],
     is_plan: bool,
 ) {
-    let mut seen = std::collections::BTreeSet::new();
+    let of_steps = BTreeSet::from_iter(of_steps.iter().copied());
+    let mut seen = BTreeSet::new();
+    // For each name, the earliest start of a fault that binds it.
+    let mut bound_from: BTreeMap<&str, Duration> = BTreeMap::new();
     for (place, fault) in all {
+        if let Some(name) = &fault.bind {
+            let first = bound_from.entry(name).or_insert(Duration::MAX);
+            *first = fault.when.earliest().min(*first);
+        }
         if let Some(id) = &fault.id
             && !seen.insert(id)
         {
@@ -201,14 +211,11 @@ pub(crate) fn check_names(
             let Target::Chosen(PlannedTarget::Bound(name)) = target else {
                 continue;
             };
-            if of_steps.contains(&&*name) {
+            if of_steps.contains(name.as_str()) {
                 continue;
             }
             // A fault may use the name that it binds itself, to mean its previous targets.
-            let binders = all
-                .iter()
-                .filter(|(_, other)| other.bind.as_deref() == Some(name.as_str()));
-            let Some(first) = binders.map(|(_, other)| other.when.earliest()).min() else {
+            let Some(&first) = bound_from.get(name.as_str()) else {
                 let error = Diagnostic::new(*place, format!("no fault has `as: {name}`"));
                 d.mistakes.push(error.help(
                     "to reuse an earlier fault's targets, name them with `as` on that fault",

@@ -10,7 +10,8 @@ use crate::{
     },
     strategy::SEEDS_PER_SETUP,
 };
-use std::collections::BTreeSet;
+use squall_collections::Collect;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of plans that must all lack a fault for it to be foreseen as untested.
 const PLANS_TO_FORESEE: u64 = 100;
@@ -31,16 +32,32 @@ pub struct ForeseenGap {
     pub reason: String,
 }
 
+/// The faults and steps of a plan, by their names in its scenario.
+pub struct PlanIndex<'p> {
+    plan: &'p Plan,
+    occurrences: BTreeMap<&'p str, Vec<&'p str>>,
+    dropped: BTreeSet<&'p str>,
+}
+
 impl Plan {
-    /// Returns the ids that the scenario's fault or step `name` has in this plan, including those that
-    /// planning has dropped.
-    pub fn occurrences_of<'p>(&'p self, name: &'p str) -> Vec<&'p str> {
+    /// Indexes the faults and steps. Reuse the result, because a plan may have thousands.
+    pub fn index(&self) -> PlanIndex<'_> {
+        let mut occurrences: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for (id, origin) in &self.origins {
+            occurrences.entry(origin).or_default().push(id);
+        }
         // A scenario that is already a plan keeps its ids.
         if self.origins.is_empty() {
-            return Vec::from_iter(self.has_id(name).then_some(name));
+            let of_faults = self.planned_faults().iter().map(|fault| &*fault.id);
+            let of_steps = self.steps().into_iter().map(|step| &*step.id);
+            occurrences.extend(of_faults.chain(of_steps).map(|id| (id, vec![id])));
         }
-        let own = self.origins.iter().filter(|(_, origin)| *origin == name);
-        own.map(|(id, _)| id.as_str()).collect()
+        let notes = self.dropped.iter().filter_map(|note| note.split_once(": "));
+        PlanIndex {
+            plan: self,
+            occurrences,
+            dropped: notes.map(|(id, _)| id).collect_set(),
+        }
     }
 
     /// Restores the link to the faults and steps of `scenario` in a plan that was read from its text.
@@ -51,37 +68,37 @@ impl Plan {
             self.set_origins(plan(scenario, seed).origins.clone());
         }
     }
+}
+
+impl<'p> PlanIndex<'p> {
+    /// Returns the ids that the scenario's fault or step `name` has in the plan, including those that
+    /// planning has dropped.
+    pub fn occurrences_of(&self, name: &str) -> &[&'p str] {
+        self.occurrences.get(name).map_or(&[], Vec::as_slice)
+    }
 
     /// Returns whether planning has dropped the fault `id` to protect data.
     pub fn has_dropped(&self, id: &str) -> bool {
-        let mut notes = self.dropped.iter();
-        notes.any(|note| {
-            note.split_once(": ")
-                .is_some_and(|(dropped, _)| dropped == id)
-        })
+        self.dropped.contains(id)
     }
 
-    fn has_id(&self, id: &str) -> bool {
-        self.planned_faults().iter().any(|fault| fault.id == id)
-            || self.steps().iter().any(|step| step.id == id)
-    }
-
-    /// Returns false if the seed of this plan has not drawn what `requirement` needs.
+    /// Returns false if the seed of the plan has not drawn what `requirement` needs.
     pub fn has_drawn(&self, requirement: &Requirement) -> bool {
+        let plan = self.plan;
         match &requirement.evidence {
             Evidence::Fault { .. } | Evidence::Step => {
                 !self.occurrences_of(&requirement.name).is_empty()
             }
             Evidence::Param { name, value } => {
-                let default = self.profile().allowed_params().values(name).first();
-                self.params().get(name).or(default) == Some(value)
+                let default = plan.profile().allowed_params().values(name).first();
+                plan.params().get(name).or(default) == Some(value)
             }
-            Evidence::Nodes(nodes) => self.nodes() == *nodes,
+            Evidence::Nodes(nodes) => plan.nodes() == *nodes,
             // Short runs omit it.
             Evidence::VerdictAfterFault(_) if requirement.name == "quorum-writes" => {
-                self.quorum_writes.is_some()
+                plan.quorum_writes.is_some()
             }
-            Evidence::Command(command) => self.chosen_commands().contains(&command),
+            Evidence::Command(command) => plan.chosen_commands().contains(&command),
             Evidence::Verdict(_) | Evidence::VerdictAfterFault(_) | Evidence::Event(_) => true,
         }
     }
@@ -97,7 +114,7 @@ impl Scenario {
         scripted.requests = None;
         scripted.remove_calibration();
         let plans = || (0..PLANS_TO_FORESEE).map(|seed| plan(&scripted, seed));
-        let accepted = self.accepted_gaps();
+        let accepted = self.accepted_gaps().into_iter().collect_set();
         let mut open = self.requirements();
         open.retain(|requirement| !accepted.contains(&requirement.name));
         let mut gaps = Vec::new();
@@ -117,18 +134,20 @@ impl Scenario {
         }
         let mut dropped = BTreeSet::new();
         for plan in plans() {
+            let index = plan.index();
             faults.retain(|name| {
-                let ids = plan.occurrences_of(name);
+                let ids = index.occurrences_of(name);
                 dropped.extend((!ids.is_empty()).then(|| name.clone()));
-                ids.iter().all(|id| plan.has_dropped(id))
+                ids.iter().all(|id| index.has_dropped(id))
             });
             if faults.is_empty() {
                 break;
             }
         }
+        let steps = self.steps().into_iter().map(|step| &step.id).collect_set();
         for name in faults {
             // A step may be one of very many choices.
-            let is_step = self.steps().iter().any(|step| step.id == name);
+            let is_step = steps.contains(&name);
             if dropped.contains(&name) {
                 let reason = SPARED.to_string();
                 gaps.push(ForeseenGap { name, reason });
@@ -168,7 +187,8 @@ impl Scenario {
             matches!(requirement.evidence, Evidence::Param { .. }) && self.swarm.is_some();
         seeds.filter(move |seed| {
             let plan = plan(self, *seed);
-            plan.has_drawn(requirement) && !(needs_fault && plan.planned_faults().is_empty())
+            plan.index().has_drawn(requirement)
+                && !(needs_fault && plan.planned_faults().is_empty())
         })
     }
 }

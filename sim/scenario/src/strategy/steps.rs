@@ -7,7 +7,7 @@ use crate::{
     values::Span,
 };
 use squall_history::FaultRef;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) struct Steps;
 
@@ -17,15 +17,25 @@ impl Strategy for Steps {
     }
 
     fn draw_faults(&self, draft: &mut Draft<'_>) {
-        let mut unrolled = Unrolled::default();
         let scenario = draft.scenario;
+        let mut unrolled = Unrolled::default();
+        for fault in scenario.faults.iter().filter(|fault| fault.when.is_step()) {
+            if let Some(id) = &fault.id {
+                unrolled.faults.entry(id).or_insert(fault);
+            }
+        }
+        draft.fault_ids().for_each(|id| unrolled.note_planned(id));
         unrolled.add(draft, &scenario.steps);
         draft.plan.steps = unrolled.steps;
     }
 }
 
 #[derive(Default)]
-struct Unrolled {
+struct Unrolled<'s> {
+    /// The fault of each step, by its id.
+    faults: BTreeMap<&'s str, &'s ScheduledFault>,
+    /// The ids of the planned faults, by each name with which `end` can refer to them.
+    planned: BTreeMap<String, Vec<String>>,
     steps: Vec<Item<Step>>,
     /// The occurrences of each step so far, by its id.
     counts: BTreeMap<String, Occurrences>,
@@ -39,7 +49,7 @@ struct Occurrences {
     ended: u32,
 }
 
-impl Unrolled {
+impl Unrolled<'_> {
     fn add(&mut self, draft: &mut Draft<'_>, items: &[Item<Step>]) {
         for item in items {
             match item {
@@ -56,18 +66,16 @@ impl Unrolled {
 
     fn add_step(&mut self, draft: &mut Draft<'_>, step: &Step) {
         let scenario = draft.scenario;
-        let ends = Vec::from_iter(step.ends.iter().flat_map(|id| self.take_ended(draft, id)));
+        let ends = Vec::from_iter(step.ends.iter().flat_map(|id| self.take_ended(id)));
         let Occurrences { count, .. } = self.counts.entry(step.id.clone()).or_default();
         *count += 1;
         let id = format!("{}-{count}", step.id);
         let origin = scenario.origins.get(&step.id).unwrap_or(&step.id);
         draft.plan.origins.insert(id.clone(), origin.clone());
-        let is_own = |scheduled: &&ScheduledFault| {
-            scheduled.when.is_step() && scheduled.id.as_ref() == Some(&step.id)
-        };
-        if let Some(fault) = scenario.faults.iter().find(is_own) {
+        if let Some(fault) = self.faults.get(&*step.id) {
             draft.add(fault, &format!("of step {id}"));
             draft.rename_last(&id);
+            self.note_planned(&id);
         }
         let after = Span::fixed(step.after.draw(&mut draft.stream(&format!("step {id}"))));
         self.steps.push(Item::Single(Step {
@@ -79,14 +87,19 @@ impl Unrolled {
     }
 
     /// Returns the ids of the occurrences of the fault `id` that may still last.
-    fn take_ended(&mut self, draft: &Draft<'_>, id: &str) -> Vec<String> {
+    fn take_ended(&mut self, id: &str) -> Vec<String> {
         if let Some(Occurrences { count, ended }) = self.counts.get_mut(id) {
             let first = std::mem::replace(ended, *count) + 1;
             return Vec::from_iter((first..=*count).map(|number| format!("{id}-{number}")));
         }
-        let is_occurrence =
-            |planned: &&str| *planned == id || FaultRef::from_planned_id(planned).name() == id;
-        let ids = draft.fault_ids().filter(is_occurrence);
-        ids.map(String::from).collect()
+        self.planned.get(id).cloned().unwrap_or_default()
+    }
+
+    fn note_planned(&mut self, id: &str) {
+        let fault = FaultRef::from_planned_id(id);
+        for name in BTreeSet::from([id, fault.name()]) {
+            let ids = self.planned.entry(name.to_string()).or_default();
+            ids.push(id.to_string());
+        }
     }
 }

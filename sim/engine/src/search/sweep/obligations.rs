@@ -7,7 +7,9 @@ use squall_history::{
     claims::{CUTS, FAULTS, UNSEEN_RESTARTS_UNTESTED},
 };
 use squall_report::{RunResult, RunStatus, UNNOTICED};
-use squall_scenario::{Evidence, Plan, PlannedStart, Requirement, SPARED, Scenario};
+use squall_scenario::{
+    Evidence, Plan, PlanIndex, PlannedStart, Requirement, SPARED, Scenario, Step,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 const UNOBSERVED: &str = "no operation succeeded after it. Give the clients time after it, or add `liveness` to `checkers`";
@@ -89,43 +91,68 @@ impl FaultOutcomes {
         let all = all.chain(self.unobserved.iter().filter(|_| is_invalid));
         all.map(String::as_str).collect()
     }
+}
 
-    /// Returns whether the step `id` of `plan`, which has no fault, was performed.
-    fn has_performed(&self, plan: &Plan, id: &str) -> bool {
-        let steps = plan.steps();
-        let Some(position) = steps.iter().position(|step| step.id == id) else {
+/// The faults and steps of one run, indexed by their ids.
+struct Review<'r> {
+    index: PlanIndex<'r>,
+    outcomes: &'r FaultOutcomes,
+    tested: BTreeSet<&'r str>,
+    /// Each step, with its position in the plan.
+    steps: BTreeMap<&'r str, (usize, &'r Step)>,
+    /// The start of each fault, with the fault's position in the plan.
+    starts: BTreeMap<&'r str, (usize, PlannedStart)>,
+}
+
+impl<'r> Review<'r> {
+    fn new(plan: &'r Plan, outcomes: &'r FaultOutcomes, result: &RunResult) -> Review<'r> {
+        let steps = plan.steps().into_iter().enumerate();
+        let faults = plan.planned_faults().iter().enumerate();
+        Review {
+            index: plan.index(),
+            outcomes,
+            tested: outcomes.tested_in(result),
+            steps: steps.map(|(at, step)| (&*step.id, (at, step))).collect(),
+            starts: faults
+                .map(|(at, fault)| (&*fault.id, (at, fault.start)))
+                .collect(),
+        }
+    }
+
+    /// Returns whether the step `id`, which has no fault, was performed.
+    fn has_performed(&self, id: &str) -> bool {
+        let Some((position, step)) = self.steps.get(id) else {
             return false;
         };
-        if steps[position].wait.is_some() {
-            return self.triggered.contains(id);
+        if step.wait.is_some() {
+            return self.outcomes.triggered.contains(id);
         }
-        let is_unfinished = |id: &String| self.unfinished.as_ref() == Some(id);
-        !steps[..=position]
-            .iter()
-            .any(|step| is_unfinished(&step.id))
+        let unfinished = self.outcomes.unfinished.as_deref();
+        let unfinished = unfinished.and_then(|id| self.steps.get(id));
+        unfinished.is_none_or(|(end, _)| position < end)
     }
 
     /// Returns the reason why none of these occurrences of a fault or a step has tested anything.
-    fn reason(&self, plan: &Plan, ids: &[&str]) -> String {
-        let steps = plan.steps();
-        let step = steps.iter().find(|step| ids.contains(&&*step.id));
-        if let Some(reason) = ids.iter().find_map(|id| self.shortfalls.get(*id)) {
+    fn reason(&self, ids: &[&str]) -> String {
+        let outcomes = self.outcomes;
+        let steps = ids.iter().filter_map(|id| self.steps.get(id));
+        let step = steps.min_by_key(|(at, _)| at).map(|(_, step)| step);
+        if let Some(reason) = ids.iter().find_map(|id| outcomes.shortfalls.get(*id)) {
             return match step {
-                Some(step) if self.unfinished.as_ref() == Some(&step.id) => {
+                Some(step) if outcomes.unfinished.as_ref() == Some(&step.id) => {
                     format!("{reason}. Lengthen `duration`")
                 }
-                Some(step) if step.wait.is_some() && !self.triggered.contains(&step.id) => {
+                Some(step) if step.wait.is_some() && !outcomes.triggered.contains(&step.id) => {
                     format!("{reason}. Check its `when`, and the steps before it")
                 }
                 _ => reason.clone(),
             };
         }
-        if ids.iter().any(|id| plan.has_dropped(id)) {
+        if ids.iter().any(|id| self.index.has_dropped(id)) {
             return SPARED.to_string();
         }
-        let mut faults = plan.planned_faults().iter();
-        let fault = faults.find(|fault| ids.contains(&&*fault.id));
-        match fault.map(|fault| fault.start) {
+        let starts = ids.iter().filter_map(|id| self.starts.get(id));
+        match starts.min_by_key(|(at, _)| at).map(|(_, start)| start) {
             _ if step.is_some() => NOT_REACHED.to_string(),
             Some(PlannedStart::On(trigger)) => {
                 let times = match trigger.count {
@@ -168,13 +195,8 @@ fn why_ineffective(change: &EffectChange, result: EffectResult) -> Option<String
 
 /// Returns the reason why a run with a verdict has not tested `requirement`, or `None` if it has.
 /// Checks are not decided here, because they settle their own claims.
-fn shortfall(
-    requirement: &Requirement,
-    plan: &Plan,
-    outcomes: &FaultOutcomes,
-    result: &RunResult,
-) -> Option<String> {
-    let ids = || plan.occurrences_of(&requirement.name);
+fn shortfall(requirement: &Requirement, review: &Review<'_>, result: &RunResult) -> Option<String> {
+    let ids = review.index.occurrences_of(&requirement.name);
     match &requirement.evidence {
         Evidence::Fault {
             is_unseen: true, ..
@@ -182,13 +204,12 @@ fn shortfall(
             Some(NO_TEST_ACROSS.to_string())
         }
         Evidence::Fault { .. } => {
-            let tested = outcomes.tested_in(result);
-            let is_tested = ids().iter().any(|id| tested.contains(id));
-            (!is_tested).then(|| outcomes.reason(plan, &ids()))
+            let is_tested = ids.iter().any(|id| review.tested.contains(id));
+            (!is_tested).then(|| review.reason(ids))
         }
         Evidence::Step => {
-            let is_tested = ids().iter().any(|id| outcomes.has_performed(plan, id));
-            (!is_tested).then(|| outcomes.reason(plan, &ids()))
+            let is_tested = ids.iter().any(|id| review.has_performed(id));
+            (!is_tested).then(|| review.reason(ids))
         }
         Evidence::Event(event) => (!result.events.contains_key(event.name())).then(|| {
             "it never occurred. Check its definition, or add a load or a fault that causes it"
@@ -216,12 +237,14 @@ pub fn note_claims(
 ) {
     let requirements = scenario.requirements();
     let accepted = scenario.accepted_gaps();
+    let accepted_names = BTreeSet::from_iter(&accepted);
+    let review = Review::new(plan, outcomes, result);
     let requires_fault = requirements.iter().any(|requirement| {
         let is_fault =
             matches!(requirement.evidence, Evidence::Fault { .. }) || requirement.name == FAULTS;
-        is_fault && !accepted.contains(&requirement.name)
+        is_fault && !accepted_names.contains(&requirement.name)
     });
-    let lacks_fault = requires_fault && outcomes.tested_in(result).is_empty();
+    let lacks_fault = requires_fault && review.tested.is_empty();
     // A check goes first, so that nothing else with its name can hold its claim.
     let (checks, others): (Vec<_>, Vec<_>) = requirements.iter().partition(|requirement| {
         matches!(
@@ -234,7 +257,7 @@ pub fn note_claims(
         let mut reason = String::new();
         match &requirement.evidence {
             // Another run has a better reason, or none has drawn it.
-            _ if !plan.has_drawn(requirement) => result.note_gap(name, String::new()),
+            _ if !review.index.has_drawn(requirement) => result.note_gap(name, String::new()),
             Evidence::VerdictAfterFault(_) if lacks_fault && result.has_held(name) => {
                 result.note_gap(name, WITHOUT_FAULTS.to_string());
             }
@@ -246,7 +269,7 @@ pub fn note_claims(
                 let reason = "no fault took effect in the runs that drew it. Run more seeds";
                 result.note_gap(name, reason.to_string());
             }
-            _ => match shortfall(requirement, plan, outcomes, result) {
+            _ => match shortfall(requirement, &review, result) {
                 Some(reason) => result.note_gap(name, reason),
                 None => result.hold_claim(name),
             },
@@ -261,28 +284,30 @@ pub fn note_claims(
 ///
 /// One run cannot have every event, value and choice. A swarm's run is only a sample.
 pub fn first_gap(result: &RunResult, scenario: &Scenario, plan: &Plan) -> Option<String> {
+    if scenario.swarm.is_some() {
+        return None;
+    }
+    let index = plan.index();
+    let steps = BTreeSet::from_iter(scenario.steps().into_iter().map(|step| &step.id));
     let is_due = |requirement: &Requirement| match requirement.evidence {
         Evidence::Verdict(_) => requirement.name != CUTS,
         Evidence::VerdictAfterFault(_) => true,
         Evidence::Fault { .. } | Evidence::Step => {
-            let is_choice = scenario
-                .steps()
-                .iter()
-                .any(|step| step.id == requirement.name);
-            !is_choice || plan.has_drawn(requirement)
+            let is_choice = steps.contains(&requirement.name);
+            !is_choice || index.has_drawn(requirement)
         }
         Evidence::Event(_) | Evidence::Command(_) | Evidence::Param { .. } | Evidence::Nodes(_) => {
             false
         }
     };
-    if scenario.swarm.is_some() {
-        return None;
-    }
     let (due, others): (Vec<_>, Vec<_>) = scenario.requirements().into_iter().partition(is_due);
     let due = due.iter().map(|requirement| requirement.name.as_str());
     // The run itself may require further claims, such as that of an undecided pair.
     let further = result.required_claims();
-    let further = further.filter(|name| others.iter().all(|other| other.name != *name));
+    let others = BTreeSet::from_iter(others.iter().map(|other| other.name.as_str()));
+    let further = further.filter(|name| !others.contains(name));
+    let accepted = BTreeSet::from_iter(scenario.accepted_gaps());
     due.chain(further)
+        .filter(|name| !accepted.contains(*name))
         .find_map(|name| result.describe_gap(name))
 }

@@ -6,6 +6,7 @@ use crate::{
     yaml::{Diagnostic, Node},
 };
 use squall_history::claims::{ASSERTION, FAULTS, INVARIANT, OF_ANY_SCENARIO, OPERATION, UNDECIDED};
+use std::collections::BTreeSet;
 
 /// The most names that the help of an error suggests.
 const SUGGESTED_MAX: usize = 8;
@@ -18,7 +19,8 @@ impl Scenario {
         if all.is_empty() {
             return all;
         }
-        let accepts = |name: &str| self.allow_untested.iter().any(|listed| listed == name);
+        let listed = BTreeSet::from_iter(self.allow_untested.iter().map(String::as_str));
+        let accepts = |name: &str| listed.contains(name);
         for requirement in self.requirements() {
             let is_included = match requirement.evidence {
                 Evidence::Fault { kind, is_unseen } => {

@@ -3,11 +3,12 @@
 use super::fit::first_late_step;
 use crate::{
     Decoder, faults,
-    model::{Obstacle, ScenarioFile, When, entry::why_endless},
+    model::{Obstacle, ScenarioFile, ScheduledFault, When, entry::why_endless},
     target::Target,
     yaml::{Diagnostic, SourceLocation, suggest},
 };
 use squall_history::{Event, FaultRef};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// `places` has the place of each step, and `fault_places` that of each fault.
 pub(in crate::model) fn check(
@@ -25,16 +26,17 @@ pub(in crate::model) fn check(
         d.mistakes.push(Diagnostic::new(*place, text).help(help));
     };
     let steps = scenario.steps();
-    let fault_of =
-        |id: &str| (scenario.faults.iter()).find(|scheduled| scheduled.id.as_deref() == Some(id));
-    // Two faults with one id are reported elsewhere.
-    let faults_with = |id: &str| {
-        scenario
-            .faults
-            .iter()
-            .filter(|scheduled| scheduled.id.as_deref() == Some(id))
-            .count()
-    };
+    let mut faults_by_id: BTreeMap<&str, Vec<&ScheduledFault>> = BTreeMap::new();
+    // The ids of the faults outside of steps, with and without the number of an occurrence.
+    let mut other_ids = BTreeSet::new();
+    for scheduled in &scenario.faults {
+        let Some(id) = &scheduled.id else { continue };
+        faults_by_id.entry(id).or_default().push(scheduled);
+        if !scheduled.when.is_step() {
+            other_ids.extend([id.clone(), FaultRef::from_planned_id(id).name().to_string()]);
+        }
+    }
+    let fault_of = |id: &str| faults_by_id.get(id).map(|faults| faults[0]);
     let has_time = |when: When| match when {
         When::On(trigger) => trigger.within.is_some() || trigger.after.min >= scenario.duration,
         When::At(_) | When::Between(_) | When::Every { .. } => true,
@@ -66,28 +68,24 @@ pub(in crate::model) fn check(
         report(place, text, "to act after the steps, add another step");
     }
     let mut awaited = Vec::new();
-    for (index, (step, place)) in steps.iter().zip(places).enumerate() {
+    let mut earlier_ids = BTreeSet::new();
+    let mut has_subject = false;
+    for (step, place) in steps.iter().zip(places) {
         awaited.extend(step.wait.map(|wait| (wait.event, place)));
         let own = fault_of(&step.id).filter(|scheduled| scheduled.when.is_step());
-        let is_like = |id: &str| id == step.id || FaultRef::from_planned_id(id).name() == step.id;
-        let mut others = scenario
-            .faults
-            .iter()
-            .filter(|scheduled| !scheduled.when.is_step());
-        if others.any(|scheduled| scheduled.id.as_deref().is_some_and(is_like))
-            || (steps[..index].iter().any(|earlier| earlier.id == step.id)
-                && faults_with(&step.id) < 2)
-        {
+        let is_repeated = !earlier_ids.insert(&step.id);
+        // Two faults with one id are reported elsewhere.
+        let is_reported = faults_by_id.get(&*step.id).is_some_and(|all| all.len() > 1);
+        if other_ids.contains(&step.id) || (is_repeated && !is_reported) {
             let text = format!("the id `{}` is not unique", step.id);
             report(place, text, "give this step another `id`");
         }
-        let has_subject = |step: &&crate::model::Step| {
-            step.wait.is_some_and(|wait| wait.event.subject().is_some())
-        };
-        let latest_wait = steps[..=index].iter().rfind(|step| step.wait.is_some());
+        if let Some(wait) = step.wait {
+            has_subject = wait.event.subject().is_some();
+        }
         if own
             .is_some_and(|scheduled| faults::targets(&*scheduled.fault).contains(&Target::SUBJECT))
-            && !latest_wait.is_some_and(has_subject)
+            && !has_subject
         {
             let text = "`subject` needs a `when` whose event is about a node or a client".into();
             report(place, text, "add one to this step, or to an earlier one");
@@ -115,8 +113,9 @@ pub(in crate::model) fn check(
         let ending = fault.id.as_ref().and_then(|id| scenario.ending_of(id));
         awaited.extend(ending.map(|event| (event, place)));
     }
+    let why_never = scenario.why_never();
     for (event, place) in awaited {
-        if let Some(reason) = scenario.why_never(event) {
+        if let Some(reason) = why_never(event) {
             let text = format!("`{}` can never happen here: {reason}", event.name());
             report(place, text, "wait for another event, or add its cause");
         }
