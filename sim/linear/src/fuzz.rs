@@ -427,7 +427,16 @@ fn check_reductions(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<(), Stri
     }
     let mut all = vec![];
     let visit = &mut |position, states| all.push((position, states));
-    visit_returns(model, &[model.init()], calls, visit, &mut unlimited);
+    for lookahead in [false, true] {
+        visit_returns(
+            model,
+            &[model.init()],
+            calls,
+            lookahead,
+            visit,
+            &mut unlimited,
+        );
+    }
     for (position, states) in all {
         let rest = suffix::<Erased<'_>>(calls, position);
         if let Decision::Stuck(_) = decide_from(model, &states, &rest, &mut unlimited) {

@@ -23,6 +23,29 @@ const NEEDED_MAX: usize = 64;
 /// the history. Each starting point is the return of a recent call.
 const SUFFIXES_MAX: usize = 12;
 
+/// The number of searches that may each use up their share of the budget.
+const SEARCHES_MAX: u64 = 20;
+
+/// The number of searches that may be cut off before the minimization ends.
+const CUT_OFF_MAX: u64 = 64;
+
+/// The number of configurations below which no search is cut off, unless the budget is spent.
+const SEARCH_VISITS_MIN: u64 = 512;
+
+/// The number of configurations that a search without pruning may visit in any history, and in
+/// addition for each call.
+const UNPRUNED_VISITS: u64 = 1 << 13;
+const UNPRUNED_VISITS_PER_CALL: u64 = 16;
+
+/// Returns the limit for a search without pruning of a history that was decided with it. Such a
+/// search is either about as cheap as the verdict, or exponential. An unlimited `budget` stays so.
+pub(super) fn unpruned_visits_max(budget: u64, calls: usize) -> u64 {
+    if budget == u64::MAX {
+        return budget;
+    }
+    budget.min(UNPRUNED_VISITS + UNPRUNED_VISITS_PER_CALL * calls as u64)
+}
+
 /// A subset of a history, as call indexes in order of invocation. The `kept` calls are unchanged,
 /// and the `relaxed` ones are treated as indeterminate.
 #[derive(Clone)]
@@ -38,6 +61,14 @@ impl Subset {
     }
 }
 
+/// The returns at which a suffix may start.
+struct Starts<S> {
+    /// The position and the possible states of each, in order of preference.
+    latest: Vec<(usize, Vec<S>)>,
+    /// Whether the search reached its limit, so that the returns may be far from the violation.
+    is_cut_off: bool,
+}
+
 pub(super) struct Minimizer<'m, 'w, M: Model> {
     pub(super) model: &'m M,
     /// The possible initial states.
@@ -51,6 +82,9 @@ pub(super) struct Minimizer<'m, 'w, M: Model> {
     /// The number of configurations that the minimizer may still visit. It is set to 0 if the
     /// watchdog stops the minimization.
     pub(super) visits_left: u64,
+    /// The number of searches that were cut off without a result. Each halves the limit of the later
+    /// ones, because candidates with fewer reads can be far harder than the history itself.
+    pub(super) cut_off: u64,
     pub(super) watchdog: Watchdog<'w>,
 }
 
@@ -75,10 +109,12 @@ impl<M: Model> Minimizer<'_, '_, M> {
     }
 
     pub(super) fn is_invalid(&mut self, calls: &[CallOf<M>]) -> bool {
-        let allowed = self.visits_left.min(self.visits / 20);
+        let share = self.visits / SEARCHES_MAX;
+        let reduced = share >> self.cut_off.min(SEARCHES_MAX);
+        let allowed = self.visits_left.min(reduced.max(SEARCH_VISITS_MIN));
         let (mut spent, mut stopped) = (0, false);
         let mut watchdog = |progress: Progress| {
-            spent = progress.visits;
+            spent = progress.visits.max(spent);
             stopped |= !(self.watchdog)(progress);
             !stopped && progress.visits <= allowed
         };
@@ -93,12 +129,18 @@ impl<M: Model> Minimizer<'_, '_, M> {
             return false;
         }
         let decision = decide_from(self.model, &self.states, calls, &mut watchdog);
-        self.visits_left = if stopped {
+        self.cut_off += u64::from(spent > allowed && matches!(decision, Decision::Unknown { .. }));
+        self.visits_left = if stopped || self.cut_off == CUT_OFF_MAX {
             0
         } else {
             self.visits_left.saturating_sub(spent.max(1))
         };
         matches!(decision, Decision::Stuck(_))
+    }
+
+    /// Returns whether the limits have left few enough candidates undecided to call a result minimal.
+    pub(super) fn is_complete(&self) -> bool {
+        self.visits_left > 0 && self.cut_off < SEARCHES_MAX
     }
 
     pub(super) fn observes(&self, i: usize) -> bool {
@@ -213,7 +255,8 @@ impl<M: Model> Minimizer<'_, '_, M> {
     /// are possible at its start. Returns an empty list if there is no such suffix.
     ///
     /// The suffix starts at a return with few possible states, before the failing call is invoked.
-    pub(super) fn start_later(&mut self, last: CallId) -> Vec<M::State> {
+    /// `pruned_at` is the position of the violation, if the search that found it has pruned states.
+    pub(super) fn start_later(&mut self, last: CallId, pruned_at: Option<usize>) -> Vec<M::State> {
         let Some(before) = self
             .calls
             .iter()
@@ -222,13 +265,43 @@ impl<M: Model> Minimizer<'_, '_, M> {
         else {
             return vec![];
         };
+        let visits = self.visits_left.min(self.visits / 2);
+        let Some(pruned_at) = pruned_at else {
+            let starts = self.starts(last, before, false, visits);
+            return self.first_invalid_suffix(starts.latest);
+        };
+        let brief = visits.min(unpruned_visits_max(self.visits, self.calls.len()));
+        let starts = self.starts(last, before, false, brief);
+        if !starts.is_cut_off {
+            return self.first_invalid_suffix(starts.latest);
+        }
+        // Pruning uses the open reads and the next one. The reads that take part in the violation
+        // must not choose the states, so the suffix starts before the read that precedes them.
+        let reads =
+            (0..self.calls.len()).filter(|i| self.observes(*i) && self.output(*i).is_some());
+        let reads = reads.map(|i| &self.calls[i]);
+        let earlier = reads.take_while(|read| read.returned < pruned_at).last();
+        let before = earlier.map_or(0, |read| read.invoked.min(before));
+        let pruned = self.starts(last, before, true, visits);
+        self.first_invalid_suffix([pruned.latest, starts.latest].concat())
+    }
+
+    /// Finds the latest returns before the position `before` that have few possible states. The
+    /// search may visit `visits` configurations.
+    fn starts(
+        &mut self,
+        last: CallId,
+        before: usize,
+        lookahead: bool,
+        visits: u64,
+    ) -> Starts<M::State> {
         // Positions before the last write come first, so that the counterexample of a stale read
         // can show that write.
         let write = self
             .last_write_before(last)
             .map_or(0, |write| self.calls[write].invoked);
         let mut latest: [VecDeque<(usize, Vec<M::State>)>; 2] = Default::default();
-        let (visits, watchdog) = (self.visits_left.min(self.visits / 2), &mut self.watchdog);
+        let (watchdog, mut is_cut_off) = (&mut self.watchdog, false);
         let mut observed = |position: usize, states: Vec<M::State>| {
             if states.len() <= STATES_MAX && position < before {
                 let (latest, most) = if position < write {
@@ -246,13 +319,26 @@ impl<M: Model> Minimizer<'_, '_, M> {
             self.model,
             &self.states,
             &self.calls,
+            lookahead,
             &mut observed,
-            &mut |progress| progress.visits <= visits && watchdog(progress),
+            &mut |progress| {
+                is_cut_off = progress.visits > visits;
+                !is_cut_off && watchdog(progress)
+            },
         );
-        for (position, states) in latest
+        let latest = latest
             .into_iter()
-            .flat_map(|places| places.into_iter().rev())
-        {
+            .flat_map(|places| places.into_iter().rev());
+        Starts {
+            latest: latest.collect(),
+            is_cut_off,
+        }
+    }
+
+    /// Replaces the history with the first invalid suffix from one of `starts`, and returns its
+    /// states. Returns an empty list if there is none.
+    fn first_invalid_suffix(&mut self, starts: Vec<(usize, Vec<M::State>)>) -> Vec<M::State> {
+        for (position, states) in starts {
             let rest = suffix::<M>(&self.calls, position);
             let whole = std::mem::replace(&mut self.states, states);
             if self.is_invalid(&rest) {

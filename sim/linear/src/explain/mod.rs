@@ -18,6 +18,10 @@
 //! It starts with the last few calls before the violation and doubles that window until it is
 //! invalid. The result is 1-minimal: if any one call is dropped or relaxed, the rest is
 //! linearizable or cannot be refuted within the budget.
+//!
+//! Without its reads, a history of appends has exponentially many states. The searches that ignore
+//! later reads therefore get a budget that is linear in the history, and each candidate that cannot be
+//! decided halves the budget of the following ones.
 
 mod counterexample;
 mod minimizer;
@@ -32,7 +36,7 @@ use crate::{
 };
 pub use counterexample::{Counterexample, Effort, describe_dead_ends};
 pub(crate) use minimizer::suffix;
-use minimizer::{Minimizer, Subset};
+use minimizer::{Minimizer, Subset, unpruned_visits_max};
 pub use partial_linearization::PartialLinearization;
 use partial_linearization::surviving;
 use squall_collections::DynSort;
@@ -116,8 +120,9 @@ pub(crate) fn explain_from<M: Model>(
     let plain = if stuck.ahead.is_none() {
         None
     } else {
+        let visits_max = unpruned_visits_max(visits_of(effort), calls.len());
         let mut within_budget =
-            |progress: Progress| progress.visits < visits_of(effort) && watchdog(progress);
+            |progress: Progress| progress.visits < visits_max && watchdog(progress);
         find_first_violation_from(model, initial_states, calls, &mut within_budget)
     };
     let observed = plain.map_or(observed, |plain| {
@@ -202,6 +207,7 @@ fn minimal_core<M: Model>(
         return MinimalCore::default();
     };
     let (end, last) = (last.returned, last.id);
+    let pruned_at = stuck.ahead.and(find(stuck.call)).map(|call| call.returned);
     let visits = visits_of(effort);
     let mut search = Minimizer {
         model,
@@ -210,6 +216,7 @@ fn minimal_core<M: Model>(
         groups: None,
         visits,
         visits_left: visits,
+        cut_off: 0,
         watchdog,
     };
     // Truncate: later calls are irrelevant, and calls that are open at the violation become
@@ -244,13 +251,13 @@ fn minimal_core<M: Model>(
         } else {
             let whole = search.calls.clone();
             search.visits_left += visits - visits / 2;
-            from = search.start_later(last);
+            from = search.start_later(last, pruned_at);
             if from.is_empty() {
                 (search.calls, subset) = (whole, Some(plain));
             }
         }
     } else {
-        from = search.start_later(last);
+        from = search.start_later(last, pruned_at);
     }
     let subset = subset.unwrap_or_else(|| search.minimize(last));
     let surviving = surviving(
@@ -259,7 +266,7 @@ fn minimal_core<M: Model>(
         &search.calls_of(&subset),
         visits / 10,
     );
-    let one_minimal = search.visits_left > 0;
+    let one_minimal = search.is_complete();
     let with_missed_write = search
         .missed_write(&subset, last, !from.is_empty())
         .map(|write| {
@@ -298,6 +305,7 @@ pub(crate) fn stays_linearizable<M: Model>(
         groups: None,
         visits,
         visits_left: visits,
+        cut_off: 0,
         watchdog,
     };
     search.calls.dyn_sort_by_key(|call| call.invoked);

@@ -171,11 +171,13 @@ pub(crate) fn find_first_violation_from<M: Model>(
 /// are possible there.
 ///
 /// Those states summarize the history up to that position, provided that the calls still open are
-/// treated as indeterminate. Returns with a very large frontier are skipped.
+/// treated as indeterminate. Returns with a very large frontier are skipped. With `lookahead`, the
+/// states that the open reads or the next one rule out are omitted.
 pub(crate) fn visit_returns<M: Model>(
     model: &M,
     states: &[M::State],
     calls: &[CallOf<M>],
+    lookahead: bool,
     on_return: &mut dyn FnMut(usize, Vec<M::State>),
     watchdog: Watchdog<'_>,
 ) {
@@ -183,7 +185,7 @@ pub(crate) fn visit_returns<M: Model>(
         model,
         states,
         calls,
-        (false, false, Strategy::Exact),
+        (false, lookahead, Strategy::Exact),
         Some(on_return),
         watchdog,
     );
