@@ -1,5 +1,8 @@
 //! The model `append-kv`: string values that support appending. Each key is checked separately.
 
+mod chains;
+mod division;
+
 use crate::{
     call::NEVER,
     conversion::{Parsed, bad_input, bad_output},
@@ -7,8 +10,7 @@ use crate::{
     persistent::Text,
     raw::{RawCall, RawOutcome, Value},
 };
-use rustc_hash::FxHashSet;
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
 /// An operation on one key.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -71,144 +73,13 @@ impl Model for AppendKv {
         *input == AppendKvOp::Get && output.as_ref().is_some_and(|result| !state.begins(result))
     }
 
-    /// Checks three invariants of a history without puts. Each get's result is a prefix of all
-    /// longer ones, consists of appended pieces, and includes everything that was acknowledged or
-    /// read before the get was invoked.
     fn refute(&self, calls: &[CallOf<Self>]) -> Option<Refutation> {
-        if !self.grows {
-            return None;
-        }
-        let result = |call: &'_ CallOf<Self>| {
-            if call.returned == NEVER {
-                None
-            } else {
-                call.output.clone().flatten()
-            }
+        let shrunk = if self.grows {
+            refute_growth(calls)
+        } else {
+            None
         };
-        let mut gets: Vec<(&CallOf<Self>, Arc<str>)> = calls
-            .iter()
-            .filter_map(|call| Some((call, result(call)?)))
-            .collect();
-        gets.sort_by_key(|(call, text)| (text.len(), call.returned));
-        let (_, longest) = gets.last()?.clone();
-        let refute_pair = |a: &CallOf<Self>, b: &CallOf<Self>, possible: &Arc<str>, why: String| {
-            let (first, last) = if a.invoked < b.invoked {
-                (a, b)
-            } else {
-                (b, a)
-            };
-            let call = if a.returned < b.returned { b } else { a };
-            Some(Refutation {
-                calls: vec![first.id, last.id],
-                call: call.id,
-                possible: end(possible),
-                why,
-                minimal: true,
-            })
-        };
-        for pair in gets.windows(2) {
-            let [(a, short), (b, long)] = pair else {
-                continue;
-            };
-            if let Some(differ) =
-                std::iter::zip(short.bytes(), long.bytes()).position(|(a, b)| a != b)
-            {
-                return refute_pair(
-                    a,
-                    b,
-                    short,
-                    format!(
-                        "one get returned {}, but the other returned {}",
-                        around(short, differ),
-                        around(long, differ)
-                    ),
-                );
-            }
-        }
-        // Find the offsets in the longest result at which a sequence of appended pieces can end.
-        let mut pieces: FxHashSet<&str> = FxHashSet::default();
-        pieces.extend(calls.iter().filter_map(|call| {
-            if let AppendKvOp::Append(text) = &call.input {
-                Some(&**text)
-            } else {
-                None
-            }
-        }));
-        let lengths: BTreeSet<usize> = pieces
-            .iter()
-            .map(|piece| piece.len())
-            .filter(|n| *n > 0)
-            .collect();
-        let mut ends = vec![false; longest.len() + 1];
-        ends[0] = true;
-        for at in 0..longest.len() {
-            if ends[at] {
-                for n in lengths.iter().filter(|n| {
-                    longest
-                        .get(at..at + **n)
-                        .is_some_and(|piece| pieces.contains(piece))
-                }) {
-                    ends[at + n] = true;
-                }
-            }
-        }
-        if let Some((get, text)) = gets.iter().find(|(_, text)| !ends[text.len()]) {
-            let why = format!(
-                "the get returned {}, which is not a concatenation of appended values",
-                around(text, text.len())
-            );
-            let possible = "a concatenation of appended values".to_string();
-            return Some(Refutation {
-                calls: vec![get.id],
-                call: get.id,
-                possible,
-                why,
-                minimal: true,
-            });
-        }
-        // Each returned call gives a minimum length for later gets: `(return position, length,
-        // call)`.
-        let mut lower_bounds: Vec<(usize, usize, &CallOf<Self>)> = gets
-            .iter()
-            .map(|(get, text)| (get.returned, text.len(), *get))
-            .collect();
-        for call in calls.iter().filter(|call| call.returned != NEVER) {
-            let AppendKvOp::Append(piece) = &call.input else {
-                continue;
-            };
-            let end = memchr::memmem::find(longest.as_bytes(), piece.as_bytes())
-                .map_or(usize::MAX, |at| at + piece.len());
-            lower_bounds.push((call.returned, end, call));
-        }
-        lower_bounds.sort_by_key(|(returned, ..)| *returned);
-        gets.sort_by_key(|(get, _)| get.invoked);
-        let (mut next, mut most): (usize, Option<(usize, &CallOf<Self>)>) = (0, None);
-        for (get, text) in &gets {
-            while let Some((_, end, call)) = lower_bounds
-                .get(next)
-                .filter(|(returned, ..)| *returned < get.invoked)
-            {
-                most = most.filter(|(most, _)| most >= end).or(Some((*end, call)));
-                next += 1;
-            }
-            let Some((_, call)) = most.filter(|(end, _)| *end > text.len()) else {
-                continue;
-            };
-            let why = match &call.input {
-                AppendKvOp::Append(piece) => format!(
-                    "{} was appended before the get was invoked, but is missing from the get's \
-                     result",
-                    Value::Text(piece.clone())
-                ),
-                _ => format!(
-                    "the get returned a shorter string than an earlier get did; the shorter string \
-                     ends with {}",
-                    around(text, text.len())
-                ),
-            };
-            return refute_pair(call, get, text, why);
-        }
-        None
+        shrunk.or_else(|| chains::refute(calls))
     }
 
     fn depends_on(
@@ -239,6 +110,102 @@ impl Model for AppendKv {
             (AppendKvOp::Append(value), _) => format!("append {}", Value::Text(value.clone())),
         }
     }
+}
+
+/// Checks two invariants of a history without puts, which hold even if values repeat. Each get's
+/// result is a prefix of all longer ones, and includes everything that was acknowledged or read before
+/// the get was invoked.
+fn refute_growth(calls: &[CallOf<AppendKv>]) -> Option<Refutation> {
+    let result = |call: &'_ CallOf<AppendKv>| {
+        if call.returned == NEVER {
+            None
+        } else {
+            call.output.clone().flatten()
+        }
+    };
+    let mut gets: Vec<(&CallOf<AppendKv>, Arc<str>)> = calls
+        .iter()
+        .filter_map(|call| Some((call, result(call)?)))
+        .collect();
+    gets.sort_by_key(|(call, text)| (text.len(), call.returned));
+    let (_, longest) = gets.last()?.clone();
+    let refute_pair =
+        |a: &CallOf<AppendKv>, b: &CallOf<AppendKv>, possible: &Arc<str>, why: String| {
+            let (first, last) = if a.invoked < b.invoked {
+                (a, b)
+            } else {
+                (b, a)
+            };
+            let call = if a.returned < b.returned { b } else { a };
+            Some(Refutation {
+                calls: vec![first.id, last.id],
+                call: call.id,
+                possible: end(possible),
+                why,
+                minimal: true,
+            })
+        };
+    for pair in gets.windows(2) {
+        let [(a, short), (b, long)] = pair else {
+            continue;
+        };
+        if let Some(differ) = std::iter::zip(short.bytes(), long.bytes()).position(|(a, b)| a != b)
+        {
+            return refute_pair(
+                a,
+                b,
+                short,
+                format!(
+                    "one get returned {}, but the other returned {}",
+                    around(short, differ),
+                    around(long, differ)
+                ),
+            );
+        }
+    }
+    // Each returned call gives a minimum length for later gets: `(return position, length,
+    // call)`.
+    let mut lower_bounds: Vec<(usize, usize, &CallOf<AppendKv>)> = gets
+        .iter()
+        .map(|(get, text)| (get.returned, text.len(), *get))
+        .collect();
+    for call in calls.iter().filter(|call| call.returned != NEVER) {
+        let AppendKvOp::Append(piece) = &call.input else {
+            continue;
+        };
+        let end = memchr::memmem::find(longest.as_bytes(), piece.as_bytes())
+            .map_or(usize::MAX, |at| at + piece.len());
+        lower_bounds.push((call.returned, end, call));
+    }
+    lower_bounds.sort_by_key(|(returned, ..)| *returned);
+    gets.sort_by_key(|(get, _)| get.invoked);
+    let (mut next, mut most): (usize, Option<(usize, &CallOf<AppendKv>)>) = (0, None);
+    for (get, text) in &gets {
+        while let Some((_, end, call)) = lower_bounds
+            .get(next)
+            .filter(|(returned, ..)| *returned < get.invoked)
+        {
+            most = most.filter(|(most, _)| most >= end).or(Some((*end, call)));
+            next += 1;
+        }
+        let Some((_, call)) = most.filter(|(end, _)| *end > text.len()) else {
+            continue;
+        };
+        let why = match &call.input {
+            AppendKvOp::Append(piece) => format!(
+                "{} was appended before the get was invoked, but is missing from the get's \
+                     result",
+                Value::Text(piece.clone())
+            ),
+            _ => format!(
+                "the get returned a shorter string than an earlier get did; the shorter string \
+                     ends with {}",
+                around(text, text.len())
+            ),
+        };
+        return refute_pair(call, get, text, why);
+    }
+    None
 }
 
 /// The number of bytes of context that a message quotes before the offset at which a string is
