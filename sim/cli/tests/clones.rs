@@ -247,7 +247,7 @@ fn full_experiments_on_later_timings_share_the_start_of_their_run() {
     ));
     let dir = project.path().join("shared").display().to_string();
     project.system(&format!(
-        "mounts: {{ /shared: '{dir}' }}\nactions: {{ look: {{ run: [cat, /shared/counted] }} }}"
+        "mounts: {{ /shared: '{dir}' }}\nactions: {{ look: {{ run: [sh, -c, 'cat /shared/counted; dd if=/dev/zero of=/dev/null bs=1 count=1100'] }} }}"
     ));
     opens(&project, "run s.yaml", "0", 1);
     let line = "SQUALL_CAUSES=0 explain reports/latest/s/0 --jobs 1";

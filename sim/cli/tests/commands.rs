@@ -6,6 +6,7 @@ mod assertions;
 mod availability;
 mod backoff;
 mod binary_reports;
+mod branches;
 mod budgets;
 mod builds;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

@@ -11,6 +11,7 @@ pub(crate) mod executor;
 pub(crate) mod experiment;
 pub(crate) mod further_runs;
 pub(crate) mod jobs;
+mod probe;
 pub(crate) mod series;
 pub(crate) mod simulate;
 pub(crate) mod work;

@@ -91,6 +91,7 @@ pub use lab::executor::entry::{serve_if_worker, worker_options};
 pub use lab::executor::limits::{Limits, Watchdog};
 pub use lab::further_runs::{Launcher, launch_with};
 pub use lab::jobs::serve;
+pub use lab::simulate::run_in_branch;
 pub use output::OutputKind;
 pub use search::{dry_run::DryRuns, merge, sweep, test_command};
 pub use stamp::Stamp;

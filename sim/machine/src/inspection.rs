@@ -52,6 +52,21 @@ impl Machine {
         }
     }
 
+    /// Returns whether any disk has lost its unsynced data so far.
+    pub fn has_lost_power(&self) -> bool {
+        (self.lock().1.hosts.iter()).any(|host| host.disk.has_lost_power)
+    }
+
+    /// Returns whether a fault has paused the process on `host`.
+    pub fn is_paused(&self, host: HostId) -> bool {
+        self.lock().1.hosts[host.0].pauses > 0
+    }
+
+    /// Returns the units of work so far, including those of the setup phase.
+    pub fn work_so_far(&self) -> u64 {
+        self.progress.work.total()
+    }
+
     /// Sets the observer of the run's work, unless it has one.
     pub fn observe_work(&self, observer: WorkObserver) {
         _ = self.progress.work.observer.set(observer);

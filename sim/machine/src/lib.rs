@@ -84,7 +84,6 @@ mod inspection;
 mod logs;
 mod machine;
 mod net;
-mod pause;
 pub mod platform;
 mod preemption;
 mod process;
@@ -126,7 +125,6 @@ pub use net::{
     RTO_MIN, RelayedWrite, SentMessage, SimListener, SimNet, SimStream, SimUdpSocket, StreamStatus,
     TcpInfo, TcpOptions, TcpState, USER_TIMEOUT, UdpOptions, WINDOW, host_ipv6, is_broadcast,
 };
-pub use pause::Pauses;
 pub use preemption::ActivePreemption;
 pub use process::{Process, SimJoin, take_panic};
 pub use process_table::{ProcessEntry, ProcessTable};

@@ -214,10 +214,6 @@ impl Progress {
         *lock(&self.body) = Some(body.clone());
     }
 
-    pub(crate) fn body_waker(&self) -> Option<Waker> {
-        lock(&self.body).clone()
-    }
-
     pub(crate) fn abandon(&self, why: Cow<'static, str>) {
         _ = self.abandoned.set(why);
     }

@@ -208,7 +208,6 @@ impl Machine {
                 for (host, incarnation, power_loss) in crashes {
                     machine.crashed(HostId(host), incarnation, power_loss);
                 }
-                machine.pause_if_due();
                 let Some(after) = rearm else {
                     return Poll::Pending;
                 };

@@ -78,7 +78,13 @@ impl Machine {
     pub fn freeze(&self) {
         self.progress.is_frozen.store(true, Relaxed);
         self.progress.child_cpu.store(0, Relaxed);
-        self.progress.work.end_prefix();
+    }
+
+    /// Replaces the pending `MachineConfig::reseed`.
+    pub fn set_reseed(&self, reseed: Option<(SimTime, u64)>) {
+        let state = &mut self.lock().1;
+        let epoch = state.net.epoch;
+        state.pending_reseed = reseed.map(|(at, seed)| (epoch + at.since(SimTime(0)), seed));
     }
 
     /// Reverts [`freeze`](Self::freeze) in the original process, which then continues.

@@ -38,8 +38,6 @@ pub struct Work {
 pub struct RunWork {
     /// The work of the setup phase.
     pub setup: u64,
-    /// The further work up to the last time at which the OS process could be copied.
-    pub prefix: u64,
     /// The work after that.
     pub rest: u64,
 }
@@ -67,8 +65,6 @@ pub(crate) struct WorkCounter {
     bytes: AtomicU64,
     /// The total at the end of the setup phase.
     after_setup: AtomicU64,
-    /// The total at the last time at which the OS process could be copied.
-    after_prefix: AtomicU64,
     pub(crate) observer: OnceLock<WorkObserver>,
 }
 
@@ -83,22 +79,19 @@ impl WorkCounter {
 
     pub(crate) fn end_setup(&self) {
         self.after_setup.store(self.total.load(Relaxed), Relaxed);
-        self.end_prefix();
     }
 
-    pub(crate) fn end_prefix(&self) {
-        self.after_prefix.store(self.total.load(Relaxed), Relaxed);
+    pub(crate) fn total(&self) -> u64 {
+        self.total.load(Relaxed)
     }
 
     /// Adds the work so far to the result of [`take_run_work`].
     pub(crate) fn finish(&self) {
-        let [setup, prefix, total] =
-            [&self.after_setup, &self.after_prefix, &self.total].map(|it| it.load(Relaxed));
+        let setup = self.after_setup.load(Relaxed);
         let earlier = FINISHED.get();
         FINISHED.set(RunWork {
             setup: earlier.setup + setup,
-            prefix: earlier.prefix + prefix - setup,
-            rest: earlier.rest + total - prefix,
+            rest: earlier.rest + self.total() - setup,
         });
     }
 
@@ -152,23 +145,15 @@ mod tests {
     }
 
     #[test]
-    fn the_work_of_a_run_is_divided_at_its_setup_and_its_last_pause() {
+    fn the_work_of_a_run_is_divided_at_its_setup() {
         let counter = WorkCounter::default();
         let add = |amount| counter.add(amount, true, || SimTime(0));
         add(1);
         counter.end_setup();
-        for amount in [10, 20] {
-            add(amount);
-            counter.end_prefix();
-        }
         add(400);
         counter.finish();
-        let RunWork {
-            setup,
-            prefix,
-            rest,
-        } = take_run_work();
-        assert_eq!((setup, prefix, rest), (1, 30, 400));
+        let RunWork { setup, rest } = take_run_work();
+        assert_eq!((setup, rest), (1, 400));
         assert_eq!(take_run_work(), RunWork::default());
     }
 }

@@ -1,12 +1,14 @@
 //! The context that all parts of a run share.
 
 use crate::{
+    branching::{past::Past, versions::Versions},
     clients::standby::Standby,
     phases::work_limit::WorkLimit,
     record::{
         divergence::ReplicaStates, history_sink::HistorySink, recorder::Recorder,
         time_limits::is_quick_error,
     },
+    recovery::doubts::Doubts,
     requests::CallTap,
     trial::{CLOCK_RESTORED, NO_TRIAL, Trial},
 };
@@ -22,11 +24,13 @@ use squall_scenario::{
 };
 use std::{
     collections::BTreeSet,
+    future::poll_fn,
     ops::Deref,
     sync::{
         Arc, Mutex, MutexGuard, OnceLock,
-        atomic::{AtomicBool, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
+    task::Poll,
     time::Duration,
 };
 
@@ -38,8 +42,8 @@ pub(crate) struct RunContext {
     pub(crate) plan: CurrentPlan,
     /// The host or link that is exempt from faults in this run, if any.
     pub(crate) spared: OnceLock<Exemption>,
-    /// The changes that an experiment makes to this run. They are set at time 0, or in a pause.
-    pub(crate) trial: OnceLock<Trial>,
+    /// The changes that an experiment makes to this run. They are set at time 0, or at a tick.
+    pub(crate) trial: Versions<Trial>,
     /// A token of which the trial's active freeze and cuts each hold a clone.
     pub(crate) trial_steps: Arc<()>,
     /// True while the wall clock of the commands' host is behind because of a freeze.
@@ -55,13 +59,18 @@ pub(crate) struct RunContext {
     pub(crate) replica_states: Mutex<ReplicaStates>,
     pub(crate) standby: Arc<Standby>,
     pub(crate) work: Arc<WorkLimit>,
+    /// The time of the next [tick](crate::branching), which is the greatest if the run has none.
+    pub(crate) next_tick: AtomicU64,
+    pub(crate) past: Mutex<Past>,
+    /// The observer of the nodes' health, if they are a cluster of binaries.
+    pub(crate) doubts: Option<Arc<Doubts>>,
 }
 
 /// Dereferences to the plan. The setup phase sees a reduced plan, so that it cannot depend on what
 /// follows it.
 pub(crate) struct CurrentPlan {
     pub(crate) setup: Option<Plan>,
-    pub(crate) whole: OnceLock<Plan>,
+    pub(crate) whole: Versions<Plan>,
 }
 
 impl Deref for CurrentPlan {
@@ -89,6 +98,43 @@ impl RunContext {
         self.machine.sleep_until(self.machine.now() + lasts).await;
     }
 
+    pub(crate) fn set_next_tick(&self, at: SimTime) {
+        self.next_tick.store(at.0, Relaxed);
+    }
+
+    /// Waits without a timer until the time that `due` returns is not after the next tick. Only the
+    /// task that ticks may call this.
+    pub(crate) async fn approach(&self, due: impl Fn() -> Option<SimTime>) {
+        poll_fn(|_| match due() {
+            Some(at) if at.0 <= self.next_tick.load(Relaxed) => Poll::Ready(()),
+            _ => Poll::Pending,
+        })
+        .await;
+    }
+
+    pub(crate) fn past(&self) -> MutexGuard<'_, Past> {
+        self.past.lock().expect("this mutex is never poisoned")
+    }
+
+    pub(crate) fn past_so_far(&self) -> Past {
+        let mut past = self.past().clone();
+        past.now = self.now();
+        past.events = self.recorder.first_events();
+        past
+    }
+
+    /// Returns whether the run is about to be cut short.
+    pub(crate) fn is_ending(&self) -> bool {
+        self.recorder.is_stopped() || self.work.is_ending()
+    }
+
+    /// Follows a change of the plan's duration, which only suspensions have extended so far.
+    pub(crate) fn adopt_duration(&self) {
+        let end = SimTime(0) + self.plan.duration + *self.suspended();
+        *self.extended_end() = Some(end);
+        self.work.set_duration(self.plan.duration);
+    }
+
     fn extended_end(&self) -> MutexGuard<'_, Option<SimTime>> {
         self.extended_end
             .lock()
@@ -104,6 +150,7 @@ impl RunContext {
     /// Makes the period of faults end `time` from now.
     pub(crate) fn extend_faults(&self, time: Duration) {
         let end = self.now() + time;
+        self.past().close(self.now());
         *self.extended_end() = Some(end);
     }
 
@@ -113,7 +160,9 @@ impl RunContext {
 
     /// Suspends the plan's schedule for `time` from now, which extends the period of faults.
     pub(crate) fn suspend_schedule(&self, time: Duration) {
-        let end = self.faults_end().max(self.now() + Duration::from_millis(1));
+        let earliest = self.now() + Duration::from_millis(1);
+        let end = self.faults_end().max(earliest);
+        self.past().note_end_compared(self.now(), earliest);
         *self.extended_end() = Some(end + time);
         *self.suspended() += time;
     }

@@ -1,23 +1,20 @@
 //! The functions that run a plan, with different ways to observe or stop it.
 
 use crate::{
+    branching::{branch::Branch, past::Past},
     finished::Run,
     membership::node_hosts,
     overrides::Overrides,
     pack::Pack,
-    phases::{
-        branch::Branch,
-        pauses::{PauseFn, PauseSchedule},
-        simulation::{Observer, RunError, ServeFn, simulate},
-    },
+    phases::simulation::{Observer, Outcome, RunError, ServeFn, simulate},
     record::{
         binary_recorder::{BinaryRecorder, BinaryTap},
         call_survey::CallSurvey,
         capture::Capture,
         disk_survey::DiskSurvey,
         link_survey::LinkTap,
+        monitor::ContinueFn,
         output_survey::OutputTap,
-        recorder::ContinueFn,
         setup_recorder::SetupRecorder,
         tee::tee,
         trace::Trace,
@@ -121,51 +118,51 @@ pub fn run_with_traffic(
             next,
         }));
     }
-    if let Some(survey) = &options.calls
-        && plan.roles(plan.nodes()).len() > 1
-    {
-        tap = Some(tee(Arc::new(LinkTap::new(plan, survey.links.clone())), tap));
-    }
-    if let Some(survey) = options.calls.as_ref().filter(|_| plan.infers_leader()) {
-        let (nodes, outputs) = (plan.nodes(), survey.outputs.clone());
-        tap = Some(tee(Arc::new(OutputTap { nodes, outputs }), tap));
+    if let Some(survey) = &options.calls {
+        tap = with_survey(plan, survey, tap);
     }
     let branch = Branch {
         overrides: options.overrides,
         trial: options.trial,
+        until: options.until,
         should_continue: options.should_continue,
         ..Branch::new(plan.clone())
     };
     let observer = Observer {
         stacks,
-        until: options.until,
         tap,
         disks: options.disks,
         fork: None,
-        pauses: None,
         survey: options.calls,
     };
-    let (run, _) = simulate(branch, pack, observer)?;
+    let Outcome { run, .. } = simulate(branch, pack, observer)?;
     let events = trace.map(|(trace, schema)| trace.take(schema.as_ref()));
     Ok((run, events.unwrap_or_default()))
 }
 
-/// Runs a plan, and stops early if `should_continue` returns false. Unlike [`run_with`], this
-/// calls the function only between phases: when all faults end, and before the final reads.
+/// Adds the taps that `survey` needs in a run of `plan`.
+fn with_survey(
+    plan: &Plan,
+    survey: &CallSurvey,
+    mut tap: Option<Arc<dyn Tap>>,
+) -> Option<Arc<dyn Tap>> {
+    if plan.roles(plan.nodes()).len() > 1 {
+        tap = Some(tee(Arc::new(LinkTap::new(plan, survey.links.clone())), tap));
+    }
+    if plan.infers_leader() {
+        let (nodes, outputs) = (plan.nodes(), survey.outputs.clone());
+        tap = Some(tee(Arc::new(OutputTap { nodes, outputs }), tap));
+    }
+    tap
+}
+
+/// Runs a branch from its start, and also returns what it has used of its plan.
 ///
 /// # Errors
 /// Fails in the same cases as [`run`].
-pub fn run_by_phases(
-    plan: &Plan,
-    pack: Arc<dyn Pack>,
-    should_continue: ContinueFn,
-) -> Result<Run, RunError> {
-    let branch = Branch {
-        should_continue: Some(should_continue),
-        by_phases: true,
-        ..Branch::new(plan.clone())
-    };
-    simulate(branch, pack, Observer::default()).map(|(run, _)| run)
+pub fn run_branch(branch: Branch, pack: Arc<dyn Pack>) -> Result<(Run, Past), RunError> {
+    let Outcome { run, past, .. } = simulate(branch, pack, Observer::default())?;
+    Ok((run, past))
 }
 
 /// Runs a plan, and returns the run with a packet capture of all network traffic.
@@ -178,7 +175,7 @@ pub fn run_captured(plan: &Plan, pack: Arc<dyn Pack>) -> Result<(Run, PacketCapt
         tap: Some(capture.clone()),
         ..Default::default()
     };
-    let (run, _) = simulate(Branch::new(plan.clone()), pack, observer)?;
+    let Outcome { run, .. } = simulate(Branch::new(plan.clone()), pack, observer)?;
     Ok((run, capture.take()))
 }
 
@@ -213,11 +210,14 @@ pub fn run_to_with_stacks(
     let schema = pack.catalog().load_schema();
     let observer = Observer {
         tap: Some(trace.clone()),
-        until: Some(at),
         stacks,
         ..Default::default()
     };
-    let (run, holdings) = simulate(Branch::new(plan.clone()), pack, observer)?;
+    let branch = Branch {
+        until: Some(at),
+        ..Branch::new(plan.clone())
+    };
+    let Outcome { run, holdings, .. } = simulate(branch, pack, observer)?;
     Ok((
         run,
         holdings.map(|holdings| (holdings, trace.on_the_wire(schema.as_ref()))),
@@ -226,8 +226,8 @@ pub fn run_to_with_stacks(
 
 /// Runs the setup phase of `plan`, and then calls `serve` inside the simulation. That function may
 /// copy the OS process, and continue each copy with a plan that has the same
-/// [`setup_key`](crate::setup_key). If there is a `recorder`, each copy must first stop or
-/// resume it.
+/// [`setup_key`](crate::setup_key) or, without a setup phase, the same [frame](crate::Course::frame). If there is a `recorder`, each copy must first stop or
+/// resume it. With a `survey`, the plans must also agree on whether they infer the leader.
 ///
 /// # Errors
 /// Fails in the same cases as [`run`].
@@ -235,31 +235,19 @@ pub fn run_recorded_template(
     plan: &Plan,
     pack: Arc<dyn Pack>,
     recorder: Option<Arc<SetupRecorder>>,
+    survey: Option<Arc<CallSurvey>>,
     serve: ServeFn,
 ) -> Result<(), RunError> {
-    let observer = Observer {
+    let mut observer = Observer {
         fork: Some(serve),
         stacks: recorder.as_ref().map(|it| it.binaries.stacks().clone()),
         disks: recorder.as_ref().map(|it| it.disks.clone()),
         tap: recorder.map(|it| it as Arc<dyn Tap>),
         ..Default::default()
     };
+    if let Some(survey) = survey {
+        observer.tap = with_survey(plan, &survey, observer.tap);
+        observer.survey = Some(survey);
+    }
     simulate(Branch::new(plan.clone()), pack, observer).map(drop)
-}
-
-/// Runs `branch`, and calls `on_pause` in each pause. The first is within the period `first`.
-///
-/// # Errors
-/// Fails in the same cases as [`run`].
-pub fn run_with_pauses(
-    branch: Branch,
-    pack: Arc<dyn Pack>,
-    first: std::ops::Range<SimTime>,
-    on_pause: PauseFn,
-) -> Result<Run, RunError> {
-    let observer = Observer {
-        pauses: Some(PauseSchedule::new(first, on_pause)),
-        ..Default::default()
-    };
-    simulate(branch, pack, observer).map(|(run, _)| run)
 }

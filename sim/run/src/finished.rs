@@ -19,7 +19,3 @@ pub struct Run {
     /// True if the caller stopped the run early. The history then has no `End` entry.
     pub stopped: bool,
 }
-
-/// Receives the run of a copied OS process and its programs' memory in bytes, and ends that process.
-/// The run's CPU time covers only its programs. If the run fails, this function is dropped instead.
-pub type BranchEnd = Box<dyn FnOnce(Run, u64)>;

@@ -86,6 +86,7 @@
 //! # Ok::<(), squall_run::RunError>(())
 //! ```
 
+mod branching;
 mod catalog;
 mod clients;
 mod context;
@@ -113,6 +114,12 @@ mod system;
 mod thresholds;
 mod trial;
 
+pub use branching::{
+    branch::Branch,
+    course::Course,
+    link::{CloneLink, PauseAt},
+    past::Past,
+};
 pub use catalog::{Catalog, PackModel, StreamingCheck};
 pub use clients::{
     client_program::{ClientProgram, StartedProgram},
@@ -126,21 +133,19 @@ pub use clients::{
     target_tracker::TargetTracker,
 };
 pub use entry_points::{
-    RunOptions, RunSnapshot, run, run_by_phases, run_captured, run_recorded_template, run_to,
-    run_to_with_stacks, run_with, run_with_pauses, run_with_traffic,
+    RunOptions, RunSnapshot, run, run_branch, run_captured, run_recorded_template, run_to,
+    run_to_with_stacks, run_with, run_with_traffic,
 };
 pub use faults::load_factor::LoadFactor;
-pub use finished::{BranchEnd, Run};
+pub use finished::Run;
 pub use lifecycle::Lifecycle;
 pub use overrides::Overrides;
 pub use pack::{
     BoxFuture, Client, ClientContext, Connect, NewClient, NodeContext, Pack, RealContext, Reporter,
     StreamSink, service,
 };
-pub use pack_stages::{CloneFn, Cloning, Programs};
+pub use pack_stages::{Cloning, Frozen, Programs};
 pub use phases::{
-    branch::Branch,
-    pauses::{PauseFn, Resumption},
     setup::setup_key,
     simulation::{Continuation, RunError, ServeFn},
     work_limit::{
@@ -159,7 +164,8 @@ pub use record::{
     invariants::{CapturedGroup, CapturedValues, InvariantRule},
     io_tracker::{CLIENT_SIDE_ROUTING, NO_PEER_MESSAGES, RESTART_WITHOUT_DISK_READ},
     link_survey::Links,
-    recorder::{ContinueFn, HISTORY_MAX},
+    monitor::ContinueFn,
+    recorder::HISTORY_MAX,
     setup_recorder::{CloneRecording, SetupRecorder},
     test_observations::{
         PanicFate, has_unchecked_leaks, missing_file, missing_files, thread_panic, thread_panics,
@@ -167,6 +173,7 @@ pub use record::{
     },
     time_limits::record_time_limits,
 };
+pub use recovery::doubts::NODE_IN_DOUBT;
 pub use service_events::{FinalReads, Repetition, ServiceEvents, with_reported_events};
 pub use squall_effect::AdminError;
 pub use squall_judge::{Checker, TEST_EMPTY, TEST_PASSED};

@@ -49,6 +49,8 @@ pub(crate) struct NodeState {
     pub(crate) awaits_restart: bool,
     /// True once the node has exited by itself and asked to be restarted.
     pub(crate) has_exited: bool,
+    /// The time of its latest boot.
+    pub(crate) booted_at: SimTime,
     /// The number of times that the node's program has exited before it was ever ready.
     pub(crate) failed_starts: u32,
     /// The number of the latest of those exits in a row that no other node can have caused.
@@ -92,7 +94,8 @@ impl SharedState {
 
 impl NodeState {
     /// Resets the state that belongs to one process.
-    pub(crate) fn begin_boot(&mut self) {
+    pub(crate) fn begin_boot(&mut self, now: SimTime) {
+        self.booted_at = now;
         (self.starting, self.health_check) = (None, None);
         self.boots += 1;
         self.has_served = false;

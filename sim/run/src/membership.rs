@@ -158,7 +158,7 @@ impl Membership {
         }
         let hooks = self.hooks[&id].clone();
         *hooks.lock().expect("this mutex is never poisoned") = NodeHooks::default();
-        self.state(id).begin_boot();
+        self.state(id).begin_boot(self.context.now());
         self.context.work.forgive();
         machine.boot(host, |process| {
             let node = NodeContext {

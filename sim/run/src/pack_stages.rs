@@ -5,9 +5,18 @@ use crate::{
     host_inputs::HostInputs,
 };
 
-/// Forks the OS process with the programs of its nodes, and returns true in the clone. The original
-/// passes the clone's process id to the callback, and returns once the clone has ended.
-pub type CloneFn = Box<dyn FnMut(&dyn Fn(u32)) -> std::io::Result<bool>>;
+/// The frozen programs of a simulation, from which clones continue.
+pub trait Frozen {
+    /// Forks the OS process with those programs. Returns the clone's process id, or `None` in the
+    /// clone. All other clones must have ended, or be frozen themselves.
+    fn fork(&mut self) -> std::io::Result<Option<u32>>;
+
+    /// Kills a clone, and waits for its programs.
+    fn end_clone(&mut self, id: u32);
+
+    /// Reaps the programs that have exited in the clones and in their clones.
+    fn reap(&mut self);
+}
 
 /// What the lab needs in order to continue many runs from one.
 pub trait Cloning {
@@ -19,13 +28,12 @@ pub trait Cloning {
 
     /// Freezes the nodes after [`flush_setup`](Self::flush_setup), so that they can be cloned. An
     /// error explains why that is impossible.
-    fn snapshot(&self) -> std::io::Result<CloneFn> {
+    fn snapshot(&self) -> std::io::Result<Box<dyn Frozen>> {
         Err(std::io::ErrorKind::Unsupported.into())
     }
 
-    /// Like [`snapshot`](Self::snapshot), but during a run. The nodes continue when the function is
-    /// dropped.
-    fn checkpoint(&self) -> std::io::Result<CloneFn> {
+    /// Like [`snapshot`](Self::snapshot), but the nodes continue when the result is dropped.
+    fn checkpoint(&self) -> std::io::Result<Box<dyn Frozen>> {
         Err(std::io::ErrorKind::Unsupported.into())
     }
 

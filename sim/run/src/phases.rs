@@ -1,12 +1,10 @@
 //! The phases of a run, from its setup to its end.
 
 pub(crate) mod attempts;
-pub(crate) mod branch;
 pub(crate) mod commands;
 pub(crate) mod director;
 pub(crate) mod forbidden_events;
 pub(crate) mod no_workload;
-pub(crate) mod pauses;
 pub(crate) mod setup;
 pub(crate) mod simulation;
 pub(crate) mod test_program;

@@ -16,6 +16,7 @@ pub(crate) mod history_sink;
 pub(crate) mod invariants;
 pub(crate) mod io_tracker;
 pub(crate) mod link_survey;
+pub(crate) mod monitor;
 pub(crate) mod node_output;
 pub(crate) mod output_survey;
 pub(crate) mod recorder;

@@ -1,6 +1,7 @@
 //! Ends the faults, and tests whether the service recovers.
 
 pub(crate) mod disk_error_restarts;
+pub(crate) mod doubts;
 pub(crate) mod error_level;
 pub(crate) mod graceful;
 pub(crate) mod heal;

@@ -75,18 +75,28 @@ pub(crate) static NO_TRIAL: Trial = Trial {
 };
 
 impl Trial {
-    /// Returns a time before which the run is certain to be the same as without the trial.
+    /// Returns a time before which the run is certain to be the same as without the trial, unless it
+    /// has stopped.
     pub fn start(&self) -> SimTime {
-        match self.times().min().filter(|_| !self.is_serial) {
+        let Trial {
+            faults_end,
+            freeze,
+            cuts,
+            stop: _,
+            is_serial,
+            is_dry_run,
+            load_ends,
+            control,
+        } = self;
+        let is_timed =
+            !is_serial && !is_dry_run && load_ends.is_none() && *control == Control::default();
+        let times = (cuts.iter().map(|cut| cut.from))
+            .chain(*faults_end)
+            .chain(freeze.map(|freeze| freeze.at));
+        match times.min().filter(|_| is_timed) {
             Some(first) => SimTime(first.0.saturating_sub(HANDOVER.as_nanos() as u64)),
             None => SimTime(0),
         }
-    }
-
-    /// Returns the times at which the changes begin.
-    pub(crate) fn times(&self) -> impl Iterator<Item = SimTime> {
-        let cuts = self.cuts.iter().map(|it| it.from);
-        (cuts.chain(self.faults_end)).chain(self.freeze.map(|it| it.at))
     }
 
     pub(crate) fn skips_faults_at(&self, time: SimTime) -> bool {

@@ -203,6 +203,20 @@ impl Plan {
         plan
     }
 
+    /// Returns a text for all of the plan but its faults, its steps, its duration, the patterns in its
+    /// `what_if`, and the arguments of [`Plan::cut_off_at`] and [`Plan::for_loss_run`].
+    pub fn text_without_schedule(&self) -> String {
+        let mut plan = self.clone();
+        plan.remove_faults();
+        let written = &mut plan.written;
+        written.endings.clear();
+        written.dropped.clear();
+        written.duration = Duration::ZERO;
+        written.what_if.contents.clear();
+        written.what_if.names.clear();
+        format!("{} {:?}", plan.to_yaml_text(), self.errors_to_measure())
+    }
+
     fn remove_faults(&mut self) {
         self.faults = vec![];
         self.written.faults = vec![];

@@ -89,6 +89,11 @@ impl Snapshot {
     pub fn fork(&mut self) -> io::Result<Forked> {
         match self.0 {}
     }
+
+    /// Reaps what has exited.
+    pub fn reap(&self, _clones: &mut [RunningClone]) {
+        match self.0 {}
+    }
 }
 
 /// The side of a [`Snapshot::fork`] on which the caller continues.

@@ -1,8 +1,8 @@
 //! Finds a stuck node that a later fault has cured, so that the checks after the heal missed it.
 //!
-//! If the service has had its whole time for recovery between two faults, a rerun omits the later
-//! faults, and ends with the usual checks. Shorter pauses get none, because a rerun costs as much as
-//! another seed.
+//! A rerun omits the faults from some moment on, and ends with the usual checks. It is made where a
+//! fault meets a node that is [in doubt](NODE_IN_DOUBT), or ends a pause that was long enough for any
+//! recovery. In a sample of the runs of binaries, it is also made before one restart.
 
 use super::{
     fault_periods::{pauses, service_faults},
@@ -13,16 +13,19 @@ use crate::{
     lab::{change::Change, executor::Job, further_runs, simulate},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{Entry, EntryKind, LossStep, Notice, SimTime};
+use squall_history::{Entry, EntryKind, LossStep, Notice, Observation, SimTime, stream};
 use squall_judge::{CURABLE, LOST_TOLERANCE, Verdict, check_history, describe_lost_tolerance};
-use squall_run::{Run, Trial};
+use squall_run::{NODE_IN_DOUBT, Run, Trial};
 use squall_scenario::Plan;
-use std::time::Duration;
+use std::{ops::Range, time::Duration};
 
 const CHECKER: &str = "liveness";
 
-/// The most pauses that get a rerun. The latest ones are chosen.
-const PAUSES_MAX: usize = 3;
+/// The most moments that get a rerun. The latest ones are chosen, and those of doubts first.
+const MOMENTS_MAX: usize = 3;
+
+/// One in this many runs without such a moment is part of the sample.
+const SAMPLE: u64 = 8;
 
 /// The time by which the faults of a rerun end before the one that may cure a node.
 const LEAD: Duration = Duration::from_millis(1);
@@ -79,6 +82,51 @@ fn stuck_node(history: &[Entry]) -> Option<Curable> {
         })
 }
 
+/// Returns the times of the faults before which the nodes are checked, in the order of the reruns.
+fn moments(plan: &Plan, history: &[Entry], is_sampled: bool) -> Vec<SimTime> {
+    let faults = service_faults(history);
+    let is_doubt = |entry: &&Entry| matches!(entry.what, EntryKind::Event { event, .. } if event == NODE_IN_DOUBT);
+    let doubts = history.iter().rev().filter(is_doubt).map(|entry| entry.t);
+    let pauses = pauses(faults.clone(), plan.liveness.within)
+        .into_iter()
+        .rev();
+    let mut all = Vec::new();
+    for moment in doubts.chain(pauses.map(|pause| pause.end)) {
+        if all.len() < MOMENTS_MAX && !all.contains(&moment) {
+            all.push(moment);
+        }
+    }
+    let mut rng = stream(plan.world_seed(), "restart to check before");
+    if all.is_empty() && is_sampled && rng.ratio(1, SAMPLE) {
+        let restarts = later_stops(history, &faults);
+        all.extend((!restarts.is_empty()).then(|| *rng.pick(&restarts)));
+    }
+    all
+}
+
+/// Returns the times at which a node stopped after one of the `faults` was over, and before the heal.
+fn later_stops(history: &[Entry], faults: &[Range<SimTime>]) -> Vec<SimTime> {
+    let first_end = faults
+        .iter()
+        .map(|fault| fault.end)
+        .min()
+        .unwrap_or(SimTime::MAX);
+    let before_heal = history
+        .iter()
+        .take_while(|entry| !matches!(entry.what, EntryKind::Healed { .. }));
+    let is_stop = |entry: &&Entry| {
+        matches!(
+            entry.what,
+            EntryKind::Node {
+                saw: Observation::Stopped,
+                ..
+            }
+        )
+    };
+    let stops = before_heal.filter(is_stop).map(|entry| entry.t);
+    stops.filter(|at| at.since(first_end) > LEAD).collect()
+}
+
 /// Adds to `run` the first violation that such a rerun has, and the CPU time of all of them.
 pub(crate) fn decide(
     plan: &Plan,
@@ -92,12 +140,13 @@ pub(crate) fn decide(
     if !(is_checked && has_ended) || plan.nodes() == 1 || change.trial != Trial::default() {
         return Ok(());
     }
-    let all = pauses(service_faults(&run.history), plan.liveness.within);
+    let is_sampled = systems.get(&plan.system)?.runs_binaries();
+    let all = moments(plan, &run.history, is_sampled);
     if all.is_empty() || stuck_node(&run.history).is_some() {
         return Ok(());
     }
-    for pause in all.into_iter().rev().take(PAUSES_MAX) {
-        let at = pause.end - LEAD;
+    for moment in all {
+        let at = SimTime(moment.0.saturating_sub(LEAD.as_nanos() as u64));
         let job = CutOffJob {
             at,
             change: change.clone(),

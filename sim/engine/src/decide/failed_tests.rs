@@ -38,11 +38,10 @@ pub(crate) use reruns::TrialJob;
 
 use crate::{
     Error, Systems,
-    lab::{change::Change, executor::clones::Checkpoints, further_runs, work},
+    lab::{change::Change, further_runs},
 };
 use facts::Facts;
 use inquiry::{Inquiry, TestRuling};
-use moments::pause_period;
 use reruns::{Simulator, TrialReruns};
 use squall_history::{ExecutionRecord, Notice, Party, Ruling};
 use squall_run::Run;
@@ -81,28 +80,11 @@ pub(crate) fn decide(
         plan,
         change,
         systems,
-        checkpoints: None,
     };
-    let pack = systems.get(&plan.system)?;
-    if pack.may_share_process() && systems.clones().is_enabled() {
-        let periods = facts
-            .undecided()
-            .map(|execution| pause_period(execution, &facts.frozen));
-        simulator.checkpoints = Some(Checkpoints::new(
-            plan,
-            change,
-            pack,
-            periods.collect(),
-            work::runs_per_boot(),
-        ));
-    }
     let mut reruns = TrialReruns::new(&mut simulator);
     let notices = conclusions(&mut reruns, &facts)?;
     let series = reruns.series;
     run.cpu += Duration::from_secs_f64(series.cost.cpu_s);
-    if let Some(checkpoints) = &mut simulator.checkpoints {
-        run.cpu += checkpoints.stop();
-    }
     further_runs::append(run, notices);
     series.error.map_or(Ok(()), Err)
 }
@@ -114,7 +96,6 @@ fn conclusions(reruns: &mut TrialReruns<'_>, facts: &Facts) -> Result<Vec<Notice
     for execution in facts.undecided() {
         let rulings = by_command.entry(&execution.command.name).or_default();
         let finding = (!rulings.is_closed).then(|| examine(reruns, facts, execution));
-        reruns.runner.next_execution();
         let Some(finding) = finding.transpose()? else {
             continue;
         };

@@ -35,7 +35,7 @@ pub(crate) fn add_worker_cpu_s(cpu_s: f64) {
 /// Updates the CPU time of the programs that are kept for cloning.
 pub(crate) fn note_idle_programs() {
     let platform = platform::current();
-    let children = platform.children(std::process::id()).into_iter();
+    let children = platform.descendants(std::process::id()).into_iter();
     let total: Duration = children.filter_map(|child| platform.cpu_time(child)).sum();
     IDLE_PROGRAMS_MS.store(total.as_millis() as u64, Ordering::Relaxed);
 }

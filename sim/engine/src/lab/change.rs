@@ -21,6 +21,20 @@ pub(crate) struct Change {
 }
 
 impl Change {
+    pub(super) fn of(branch: &Branch) -> Change {
+        let Overrides {
+            reseed,
+            spared,
+            clients_leave,
+        } = branch.overrides;
+        Change {
+            reseed,
+            spared,
+            clients_leave,
+            trial: branch.trial.clone(),
+        }
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         *self == Change::default()
     }
@@ -33,7 +47,7 @@ impl Change {
     pub(super) fn branch(&self, plan: &Plan) -> Branch {
         let mut branch = Branch::new(plan.clone());
         branch.overrides = self.overrides();
-        branch.set_trial(self.trial.clone());
+        branch.trial = self.trial.clone();
         branch
     }
 

@@ -287,9 +287,9 @@ impl<'a> Executor<'a> {
             return on_thread(move || task.execute(&systems), options.cancel);
         }
         let system = self.systems.binary_system();
-        let may_clone = system
-            .is_some_and(|system| system.setup_wait.is_some() || system.starts_test_early)
-            && clones.is_enabled();
+        let may_clone = system.is_some() && clones.is_enabled();
+        let has_setup =
+            system.is_some_and(|system| system.setup_wait.is_some() || system.starts_test_early);
         if let Isolation::Pooled { .. } = isolation
             && let Some(mut worker) = self.forking_worker()?
         {
@@ -299,6 +299,7 @@ impl<'a> Executor<'a> {
                 records_setups: self.records_setups,
                 is_contained: options.is_contained,
                 time_limit,
+                memory_limit: options.limits.memory,
                 livelock_share: self.livelock_share,
             };
             let result = worker.run(&task, terms, clones, &self.observed, options);
@@ -321,13 +322,14 @@ impl<'a> Executor<'a> {
             records_setups: false,
             is_contained: options.is_contained,
             time_limit,
+            memory_limit: options.limits.memory,
             livelock_share: self.livelock_share,
         };
         let mut worker = Worker::start(false, options)?;
         let result = worker.run(&task, terms, clones, &self.observed, options);
         let mut result = result.expect("a worker that does not fork is the process of its run");
         if let Some(abandoned_s) = abandoned_s {
-            if may_clone && !worker.is_out_of_memory {
+            if may_clone && has_setup && !worker.is_out_of_memory {
                 clones.disable("a clone and its original together exceed --memory-limit");
             }
             match &mut result {

@@ -2,17 +2,21 @@
 
 use super::{
     change::Change,
-    executor::clones::{Cloned, Record},
-    work,
+    executor::clones::{Cloned, NotCloned, Record, Request},
+    probe, work,
 };
 use crate::{Error, Systems};
 use squall_history::{IncidentKind, SimTime, incidents};
 use squall_machine::StackLog;
 use squall_report::RunStatus;
 use squall_run::{
-    ContinueFn, Pack, PacketCapture, Run, RunOptions, RunSnapshot, Traffic, run_with_traffic,
+    Branch, CallSurvey, ContinueFn, Pack, PacketCapture, Run, RunOptions, RunSnapshot, Traffic,
+    run_with_traffic,
 };
-use squall_scenario::Plan;
+use squall_scenario::{
+    Plan,
+    probe::{Observed, Stop},
+};
 use std::sync::Arc;
 
 /// Runs `plan` without a clone, as a final result or a recording needs.
@@ -40,69 +44,88 @@ pub(crate) fn captured(plan: &Plan, pack: Arc<dyn Pack>) -> Result<(Run, PacketC
     Ok(work::from_start(|| squall_run::run_captured(plan, pack))?)
 }
 
-/// Runs `plan` in a clone of its setup phase, if that is possible.
-pub(crate) fn after_setup(
-    plan: &Plan,
-    change: &Change,
-    should_continue: Option<ContinueFn>,
-    record: Record,
-    pack: &Arc<dyn Pack>,
-    systems: &Systems,
-) -> Option<Cloned> {
-    let mut branch = change.branch(plan);
-    branch.should_continue = should_continue;
-    systems.clones().run(branch, record, pack)
+/// Makes a run in a clone, if that is possible.
+pub(crate) fn in_clone(request: Request<'_>, systems: &Systems) -> Result<Cloned, NotCloned> {
+    let pack = systems
+        .get(&request.plan.system)
+        .map_err(|_| NotCloned::Impossible)?;
+    systems.clones().run(request, &pack)
 }
 
 /// Runs an experiment until a function from `monitor` stops it. See [`squall_run::Branch::by_phases`].
 pub(crate) fn monitored(
     plan: &Plan,
     change: &Change,
-    monitor: &dyn Fn() -> ContinueFn,
+    monitor: &dyn Fn() -> Option<ContinueFn>,
     by_phases: bool,
     systems: &Systems,
 ) -> Result<Run, Error> {
     let pack = systems.get(&plan.system)?;
     let clones = systems.clones();
-    let branch = || {
-        let mut branch = change.branch(plan);
-        branch.should_continue = Some(monitor());
-        branch.by_phases = by_phases;
-        branch
-    };
-    let whole = || match plan
-        .has_setup_phase()
-        .then(|| clones.run(branch(), Record::Nothing, &pack))
-        .flatten()
-    {
-        Some(cloned) => Ok(cloned.run),
-        None if by_phases => {
-            let run = || squall_run::run_by_phases(plan, pack.clone(), monitor());
-            Ok(work::from_start(run)?)
+    if plan.has_setup_phase() || pack.runs_binaries() {
+        let request = Request {
+            should_continue: monitor(),
+            by_phases,
+            ..Request::new(plan, change)
+        };
+        if let Ok(cloned) = clones.run(request, &pack) {
+            return Ok(cloned.run);
         }
-        None => {
-            let mut options = change.options();
-            options.should_continue = Some(monitor());
-            Ok(from_start(plan, pack.clone(), options)?.0)
-        }
-    };
-    let can_pause = pack.runs_binaries() && pack.may_share_process() && clones.is_enabled();
-    match change.reseed.filter(|_| can_pause) {
-        Some((at, _)) => clones.prefix.run(branch(), at, &pack, &whole),
-        None => whole(),
     }
+    let mut branch = change.branch(plan);
+    branch.should_continue = monitor();
+    branch.by_phases = by_phases;
+    let (run, past) = work::from_start(|| squall_run::run_branch(branch, pack.clone()))?;
+    if let Some(course) = clones.course(plan, change, &*pack) {
+        clones.remember(course, past);
+    }
+    Ok(run)
+}
+
+/// Runs `branch` in a clone, as an experiment would, and returns the time of the checkpoint that an
+/// earlier run had left for it. That is 0 without one. Returns `None` if it needs a run from scratch.
+pub fn run_in_branch(mut branch: Branch, systems: &Systems) -> Option<(Run, SimTime)> {
+    let change = Change::of(&branch);
+    let request = Request {
+        should_continue: branch.should_continue.take(),
+        by_phases: branch.by_phases,
+        ..Request::new(&branch.plan, &change)
+    };
+    let cloned = in_clone(request, systems).ok()?;
+    Some((cloned.run, cloned.start))
+}
+
+/// Runs a probe until its rule `stop` ends it.
+pub(crate) fn probe(plan: &Plan, stop: Stop, systems: &Systems) -> Result<Observed, Error> {
+    let pack = systems.get(&plan.system)?;
+    // The tests may run in the setup phase, which a survey must then include.
+    if pack.may_share_process() && !plan.runs_test() && plan.resend().is_none() {
+        let change = Change::default();
+        let request = Request {
+            record: Record::Probe(stop.clone()),
+            ..Request::new(plan, &change)
+        };
+        if let Some(observed) = in_clone(request, systems)
+            .ok()
+            .and_then(|cloned| cloned.observed)
+        {
+            return Ok(observed);
+        }
+    }
+    let survey = Arc::new(CallSurvey::default());
+    let branch = probe::branch(plan, stop.clone(), survey.clone());
+    let mut options = RunOptions::default();
+    options.calls = Some(survey.clone());
+    options.until = branch.until;
+    options.should_continue = branch.should_continue;
+    options.set_trial(branch.trial);
+    let (run, _) = from_start(plan, pack.clone(), options)?;
+    Ok(probe::observe(plan, &stop, &run, &survey, &*pack))
 }
 
 /// Runs an experiment whose history is not checked. Fails if it does not finish.
 pub(crate) fn unchecked(plan: &Plan, change: &Change, systems: &Systems) -> Result<Run, Error> {
-    let pack = systems.get(&plan.system)?;
-    let run = match systems
-        .clones()
-        .run(change.branch(plan), Record::Nothing, &pack)
-    {
-        Some(cloned) => cloned.run,
-        None => from_start(plan, pack, change.options())?.0,
-    };
+    let run = monitored(plan, change, &|| None, false, systems)?;
     require_finished(&run).map(|()| run)
 }
 

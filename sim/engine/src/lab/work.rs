@@ -8,7 +8,7 @@
 //! happens depends on the number of jobs, so no decision of a sweep rests on it.
 
 use serde::{Deserialize, Serialize};
-use squall_machine::{RunWork, take_run_work};
+use squall_machine::take_run_work;
 use squall_report::WORK_PER_SECOND;
 use std::{
     cell::Cell,
@@ -32,8 +32,6 @@ pub(crate) struct Spent {
 
 thread_local! {
     static OF_THREAD: Cell<Spent> = Cell::default();
-    /// The work of the setup phase that the latest run was spared, and that run's own.
-    static LATEST: Cell<(u64, u64)> = const { Cell::new((0, 0)) };
 }
 
 static OF_PROCESS: AtomicU64 = AtomicU64::new(0);
@@ -92,7 +90,7 @@ pub(crate) fn from_start<T>(simulate: impl FnOnce() -> T) -> T {
     take_run_work();
     let result = simulate();
     let work = take_run_work();
-    charge_run(0, work.setup + work.prefix + work.rest);
+    charge_run(work.setup + work.rest);
     result
 }
 
@@ -101,27 +99,15 @@ pub(crate) fn charge_shared(shared: u64) {
     charge(Spent { own: 0, shared });
 }
 
-/// Charges a run in a clone for all that follows its setup phase.
-pub(crate) fn charge_clone(work: RunWork) {
-    charge_run(work.setup, work.prefix + work.rest);
-}
-
-/// Charges a run that has done `work` itself, after a setup phase of which it was `spared`.
-pub(crate) fn charge_run(spared: u64, work: u64) {
+/// Charges a run that has done `work`, apart from any setup phase that it has shared.
+pub(crate) fn charge_run(work: u64) {
     let own = work + PER_RUN;
-    LATEST.set((spared, own));
     charge(Spent { own, shared: 0 });
 }
 
 /// Charges a run that was killed at a limit, and so has reported no work.
 pub(crate) fn charge_killed(cpu_s: f64) {
-    charge_run(0, (cpu_s * WORK_PER_SECOND as f64) as u64);
-}
-
-/// Returns the number of runs like this thread's latest that cost as much as its template.
-pub(crate) fn runs_per_boot() -> u32 {
-    let (setup, own) = LATEST.get();
-    u32::try_from(setup / own.max(1)).unwrap_or(u32::MAX)
+    charge_run((cpu_s * WORK_PER_SECOND as f64) as u64);
 }
 
 /// The cost of some runs, as measured and as counted.
@@ -178,26 +164,20 @@ mod tests {
 
     #[test]
     fn a_run_costs_the_same_whether_or_not_it_boots_the_template() {
-        let work = RunWork {
-            setup: 9_000,
-            prefix: 0,
-            rest: 900,
-        };
-        let charge = |shared| (charge_shared(shared), charge_clone(work));
-        let [first, later] = [work.setup, 0].map(|units| {
+        let charge = |shared| (charge_shared(shared), charge_run(900));
+        let [first, later] = [9_000, 0].map(|units| {
             let (_, spent) = metered(|| charge(units));
             spent
         });
         assert_eq!((first.own, first.shared), (1_000, 9_000));
         assert_eq!((later.own, later.shared), (1_000, 0));
-        assert_eq!(runs_per_boot(), 9);
     }
 
     #[test]
     fn shared_work_is_not_part_of_the_run_that_needed_it() {
         let ((), spent) = metered(|| {
-            charge_run(0, 400);
-            shared(|| charge_run(0, 1_900));
+            charge_run(400);
+            shared(|| charge_run(1_900));
         });
         assert_eq!((spent.own, spent.shared), (500, 2_000));
     }

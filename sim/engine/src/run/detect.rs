@@ -37,7 +37,7 @@ pub(crate) fn first_violation(
             _ => should_continue(entries),
         })
     };
-    let mut run = simulate::monitored(plan, change, &monitor, by_phases, systems)?;
+    let mut run = simulate::monitored(plan, change, &|| Some(monitor()), by_phases, systems)?;
     follow_up(plan, change, Some(kind), &mut run, systems)?;
     let check = || {
         let view = View::new(&run.history);

@@ -11,7 +11,7 @@ use crate::{
     lab::{
         change::Change,
         executor::{
-            clones::Record,
+            clones::{NotCloned, Record, Request},
             stop::{self, Exceeded},
         },
         simulate, work,
@@ -139,9 +139,11 @@ pub(crate) fn run_changed(
     change: &Change,
     systems: &Systems,
 ) -> Result<CheckedRun, Error> {
-    match run_in_clone(plan, change, None, systems) {
-        Some(cloned) => Ok(cloned.checked),
-        None => run_with(plan, change, change.options(), None, systems).map(|(checked, _)| checked),
+    match run_in_clone(Request::new(plan, change), None, systems) {
+        Ok(cloned) => Ok(cloned.checked),
+        Err(_) => {
+            run_with(plan, change, change.options(), None, systems).map(|(checked, _)| checked)
+        }
     }
 }
 
@@ -153,37 +155,29 @@ pub(crate) struct ClonedRun {
     recording: Option<CloneRecording>,
 }
 
-/// Like [`run_changed`], but returns `None` if the plan must run from scratch.
+/// Like [`run_changed`], but only in a clone.
 pub(crate) fn run_in_clone(
-    plan: &Plan,
-    change: &Change,
+    mut request: Request<'_>,
     stop_at: Option<StopAt>,
     systems: &Systems,
-) -> Option<ClonedRun> {
-    check_clone(plan, change, Record::Nothing, stop_at, systems)
-}
-
-fn check_clone(
-    plan: &Plan,
-    change: &Change,
-    record: Record,
-    stop_at: Option<StopAt>,
-    systems: &Systems,
-) -> Option<ClonedRun> {
+) -> Result<ClonedRun, NotCloned> {
+    let (plan, change) = (request.plan, request.change);
     let pack = systems
         .get(&plan.system)
         .ok()
-        .filter(|_| plan.has_setup_phase())?;
-    let (monitor, should_continue) = stop_at
+        .filter(|_| plan.has_setup_phase());
+    let pack = pack.ok_or(NotCloned::Impossible)?;
+    let monitor;
+    (monitor, request.should_continue) = stop_at
         .map(|stop_at| Monitor::start(stop_at, pack.checkers()))
         .unzip();
-    let cloned = simulate::after_setup(plan, change, should_continue, record, &pack, systems)?;
+    let cloned = simulate::in_clone(request, systems)?;
     let mut run = cloned.run;
     let monitor_cpu = monitor.map_or(Duration::ZERO, Monitor::join);
-    follow_up(plan, change, None, &mut run, systems).ok()?;
+    follow_up(plan, change, None, &mut run, systems).map_err(|_| NotCloned::Impossible)?;
     let check = || check(plan, run, monitor_cpu, cloned.memory, pack);
-    Some(ClonedRun {
-        checked: catch_unwind(AssertUnwindSafe(check)).ok()?,
+    Ok(ClonedRun {
+        checked: catch_unwind(AssertUnwindSafe(check)).map_err(|_| NotCloned::Impossible)?,
         setup_work: cloned.work.setup,
         recording: cloned.recording,
     })
@@ -236,12 +230,15 @@ impl Recording {
         if !systems.clones().can_record() {
             return None;
         }
-        let record = Record::All {
-            window: self.window,
+        let change = Change::default();
+        let request = Request {
+            record: Record::All {
+                window: self.window,
+            },
+            ..Request::new(plan, &change)
         };
-        let run = || check_clone(plan, &Change::default(), record, stop_at, systems);
-        let (cloned, spent) = work::metered(run);
-        let mut cloned = cloned?;
+        let (cloned, spent) = work::metered(|| run_in_clone(request, stop_at, systems));
+        let mut cloned = cloned.ok()?;
         let recording = cloned.recording.take()?;
         let options = self.options();
         if let Some(traffic) =

@@ -8,20 +8,14 @@ use crate::{
     Error, Systems,
     lab::{
         budget::process_cpu_s,
-        executor::{Executor, Isolation, Limits, Task, spawn::require_workers},
+        executor::{Executor, Isolation, Limits, Task, job_cpu_s, spawn::require_workers},
         simulate,
     },
     scenario::LoadedScenario,
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{Entry, SimTime};
-use squall_judge::{Verdict, check_all, violations_so_far, without_minimization};
-use squall_run::{CallSurvey, RunOptions, Trial};
 use squall_scenario::probe::{Observed, Stop};
-use std::{
-    sync::{Arc, atomic::AtomicBool},
-    time::Duration,
-};
+use std::{sync::atomic::AtomicBool, time::Duration};
 
 /// The cost of the probes above which each one reports its end.
 const QUIET_CPU_S: f64 = 8.0;
@@ -157,6 +151,14 @@ pub(crate) fn measure(
     let pack = systems.get(&loaded.scenario.system)?;
     let may_share = pack.may_share_process();
     let mut cache = None;
+    let executor = Executor::new(systems, 1, cancel).contained(LIMITS);
+    // In one worker, the probes share their setup phase.
+    let isolation =
+        if may_share && loaded.scenario.has_setup_phase() && !loaded.scenario.runs_test() {
+            Isolation::Pooled { may_share }
+        } else {
+            Isolation::Fresh { may_share }
+        };
     measure_from(loaded, systems, &mut |request| {
         if may_share && require_workers().is_err() {
             return Ok(Probed {
@@ -172,9 +174,8 @@ pub(crate) fn measure(
                 is_cached: true,
             });
         }
-        let executor = Executor::new(systems, 1, cancel).contained(LIMITS);
         let task = ProbeTask(request.into());
-        let response = match executor.call(task, Isolation::Fresh { may_share }) {
+        let response = match executor.call(task, isolation) {
             Ok(ProbeReply {
                 response,
                 is_complete,
@@ -196,7 +197,7 @@ pub(crate) fn measure(
     })
 }
 
-/// A request of [`measure_with`]. It needs a process of its own.
+/// A request of [`measure_with`].
 #[derive(Serialize, Deserialize)]
 pub(crate) struct ProbeTask(String);
 
@@ -213,7 +214,7 @@ impl Task for ProbeTask {
     type Output = ProbeReply;
 
     fn execute(self, systems: &Systems) -> Result<Self::Output, Error> {
-        Ok(respond(&self.0, 0.0, systems))
+        Ok(respond(&self.0, process_cpu_s() - job_cpu_s(0.0), systems))
     }
 }
 
@@ -247,59 +248,5 @@ fn respond(request: &str, start_s: f64, systems: &Systems) -> ProbeReply {
 fn run_probe(request: &str, systems: &Systems) -> Result<Observed, Error> {
     let (text, stop): (String, Stop) =
         serde_json::from_str(request).map_err(|error| Error::harness(error.to_string()))?;
-    let plan = systems.parse_plan(&text)?;
-    let pack = systems.get(&plan.system)?;
-    let is_checked = stop.is_checked();
-    let survey = Arc::new(CallSurvey::default());
-    let mut so_far = Observed::default();
-    let calls = survey.clone();
-    let mut options = RunOptions::default();
-    options.calls = Some(survey.clone());
-    let mut trial = Trial::default();
-    trial.control.is_shifted = stop.is_shifted();
-    options.set_trial(trial);
-    options.until = (!is_checked && plan.resend().is_none()).then(|| SimTime(0) + plan.duration);
-    options.should_continue = Some(Box::new(move |entries: &[Entry]| {
-        so_far.add(entries, &calls.system_calls());
-        !stop.is_reached(&so_far)
-    }));
-    let (run, _) = simulate::from_start(&plan, pack.clone(), options)?;
-    let mut observed = Observed::default();
-    observed.add(&run.history, &survey.system_calls());
-    observed.add_calls(&survey.records());
-    let links = survey.links();
-    observed.add_links(&links.topology, &links.series);
-    observed.requests = survey.take_requests();
-    observed.prints = survey.prints();
-    observed.add_output(survey.output());
-    observed.add_reached(&run.history, survey.reached());
-    let view = squall_history::View::new(&run.history);
-    if is_checked {
-        let verdicts = without_minimization(|| check_all(&view, &plan.checkers, pack.checkers()));
-        let mut safety = verdicts
-            .iter()
-            .filter(|(checker, _)| *checker != "liveness");
-        observed.is_unsafe = safety.any(|(_, verdict)| matches!(verdict, Verdict::Invalid(_)));
-        let failed = verdicts
-            .iter()
-            .filter(|(_, verdict)| *verdict != Verdict::Valid);
-        let failed = failed.min_by_key(|(checker, _)| *checker != "no-panic");
-        observed.failed_checker = failed.map(|(checker, _)| checker.to_string());
-        // A lack of service comes last, since any other violation may explain it.
-        for is_liveness in [false, true] {
-            for (checker, verdict) in &verdicts {
-                if let Verdict::Invalid(witness) = verdict
-                    && is_liveness == (*checker == "liveness")
-                {
-                    observed.add_violation(checker, witness.kind, witness.at);
-                }
-            }
-        }
-    } else if !plan.runs_test() {
-        let find = || violations_so_far(&view, &plan.checkers, pack.checkers());
-        for (checker, witness) in without_minimization(find) {
-            observed.add_violation(checker, witness.kind, witness.at);
-        }
-    }
-    Ok(observed)
+    simulate::probe(&systems.parse_plan(&text)?, stop, systems)
 }

@@ -238,6 +238,8 @@ pub(crate) struct DiskState {
     names: Names,
     guarantees: DiskGuarantees,
     safer: SaferDisks,
+    /// True once `safer` may have made a difference.
+    pub(crate) has_lost_power: bool,
     /// The permissions and times that a process has set.
     attributes: BTreeMap<Node, FileAttributes>,
     change_times: BTreeMap<Node, WallTime>,
@@ -298,6 +300,7 @@ impl DiskState {
             names: Names::default(),
             guarantees: DiskGuarantees::default(),
             safer: SaferDisks::default(),
+            has_lost_power: false,
             attributes: BTreeMap::new(),
             change_times: BTreeMap::new(),
             access_times: BTreeMap::new(),

@@ -17,6 +17,7 @@ impl DiskState {
     /// Decides which pending changes to names survive. Moves them before the others, and returns
     /// their number.
     pub(super) fn draw_surviving_names(&mut self, loss: &mut Loss<'_>) -> usize {
+        self.has_lost_power = true;
         let prefix = loss.below(self.names.pending() as u64 + 1) as usize;
         let kept = match loss.mode {
             PowerLoss::Everything => 0,

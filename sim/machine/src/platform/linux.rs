@@ -106,12 +106,20 @@ impl Platform for Linux {
 
     fn descendants(&self, pid: u32) -> Vec<u32> {
         let program = |pid: u32| fs::read_link(format!("/proc/{pid}/exe")).ok();
-        let (own, mut all) = (program(pid), self.children(pid));
-        let clones = all.iter().copied().filter(|child| program(*child) == own);
-        all.extend(Vec::from_iter(
-            clones.flat_map(|clone| self.children(clone)),
-        ));
+        let own = program(pid);
+        let mut all = self.children(pid);
+        let mut next = 0;
+        while let Some(&child) = all.get(next) {
+            if program(child) == own {
+                all.extend(self.children(child));
+            }
+            next += 1;
+        }
         all
+    }
+
+    fn has_ended(&self, pid: u32) -> bool {
+        stat(format!("/proc/{pid}")).is_none_or(|stat| stat.trim_start().starts_with('Z'))
     }
 
     fn waits_for_lock(&self, pid: u32) -> bool {

@@ -84,9 +84,14 @@ pub trait Platform: Sync {
         Vec::new()
     }
 
-    /// Like [`children`](Self::children), but includes the children of the clones.
+    /// Like [`children`](Self::children), but includes the children of all clones.
     fn descendants(&self, pid: u32) -> Vec<u32> {
         self.children(pid)
+    }
+
+    /// Returns true if a process is known to have exited, even if it has not been waited for.
+    fn has_ended(&self, _pid: u32) -> bool {
+        false
     }
 
     /// Returns true if the main thread of a process is known to wait for a lock.

@@ -7,6 +7,7 @@ pub(crate) mod crash;
 pub(crate) mod disruption;
 pub(crate) mod executable;
 pub(crate) mod exit;
+mod frozen;
 pub(crate) mod health;
 pub(crate) mod images;
 pub(crate) mod incidents;
@@ -40,7 +41,7 @@ use squall_run::{
     protocol::Protocol,
 };
 use squall_scenario::{BinarySystem, DeclaredInvariant, NODES_MAX, NodeRole, faults::Requirement};
-use squall_supervisor::{Forked, Snapshot};
+use squall_supervisor::Snapshot;
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 
 /// The time that the setup allows for a program to become ready, in addition to `failover`.
@@ -260,12 +261,12 @@ impl Cloning for BinaryNodes {
         squall_supervisor::can_snapshot()
     }
 
-    fn snapshot(&self) -> std::io::Result<squall_run::CloneFn> {
-        Snapshot::take().map(into_clone_fn)
+    fn snapshot(&self) -> std::io::Result<Box<dyn squall_run::Frozen>> {
+        Snapshot::take().map(frozen::of)
     }
 
-    fn checkpoint(&self) -> std::io::Result<squall_run::CloneFn> {
-        Snapshot::take_temporarily().map(into_clone_fn)
+    fn checkpoint(&self) -> std::io::Result<Box<dyn squall_run::Frozen>> {
+        Snapshot::take_temporarily().map(frozen::of)
     }
 
     fn prepare_stalls(&self) {
@@ -400,14 +401,4 @@ fn restrict_faults(document: &Document, has_admin: bool, limits: &mut BinarySyst
         let reason = "the system file has no `leadership`, so the leader is unknown";
         unsupported.extend(KnownLeader.faults(reason));
     }
-}
-
-fn into_clone_fn(mut snapshot: Snapshot) -> squall_run::CloneFn {
-    Box::new(move |on_start| {
-        let Forked::Template(clone) = snapshot.fork()? else {
-            return Ok(true);
-        };
-        on_start(clone.id());
-        clone.wait().map(|_| false)
-    })
 }

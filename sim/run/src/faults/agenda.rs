@@ -4,6 +4,7 @@ use crate::faults::{
     overlap::{Firing, started_party},
     preemptions::PreemptedNode,
 };
+use squall_collections::{Collect, DynSort};
 use squall_effect::{Effect, Party, Span};
 use squall_history::{Event, FaultRef, NodeId, SimTime, calls::CallFilter};
 use squall_scenario::{PlannedFault, PlannedStart, PlannedTrigger, ScheduledFault};
@@ -48,6 +49,12 @@ struct Waiting {
 pub(crate) struct Agenda {
     actions: BTreeMap<(SimTime, u64), Action>,
     ordinal: u64,
+    /// The faults with a time that have not started, with that time in the plan. The next is last.
+    timed: Vec<(Duration, PlannedFault)>,
+    /// The number of those that have.
+    started: usize,
+    /// Among simultaneous actions, they follow those with up to this ordinal.
+    timed_ordinal: u64,
     waiting: Vec<Waiting>,
     /// The time by which [`Agenda::suspend`] has delayed the faults.
     suspended: Duration,
@@ -57,24 +64,50 @@ impl Agenda {
     /// Creates the schedule for a plan's faults.
     pub(crate) fn new(faults: &[PlannedFault]) -> Agenda {
         let mut agenda = Agenda::default();
+        agenda.adopt(faults);
+        agenda
+    }
+
+    /// Replaces the plan's faults with those of one that agrees with it so far.
+    pub(crate) fn adopt(&mut self, faults: &[PlannedFault]) {
+        let earlier = std::mem::take(&mut self.waiting).into_iter();
+        let mut earlier = earlier
+            .map(|waiting| (waiting.fault.id.clone(), waiting))
+            .collect_map();
+        self.timed.clear();
         for fault in faults.iter().cloned() {
             match fault.start {
-                PlannedStart::At(at) => agenda.schedule(SimTime(0) + at, Action::Fire(fault, None)),
+                PlannedStart::At(at) => self.timed.push((at, fault)),
                 // `CallTriggers` counts these.
                 PlannedStart::On(wait) if CallFilter::of(wait.event).is_some() => {}
                 PlannedStart::On(_) if ScheduledFault::from(&fault).when.is_step() => {}
-                PlannedStart::On(wait) => {
-                    agenda.waiting.push(Waiting {
+                PlannedStart::On(wait) => self.waiting.push(match earlier.remove(&fault.id) {
+                    Some(earlier) => Waiting {
+                        fault,
+                        wait,
+                        ..earlier
+                    },
+                    None => Waiting {
                         fault,
                         wait,
                         seen: 0,
                         left: wait.repeat,
                         free_at: SimTime(0),
-                    });
-                }
+                    },
+                }),
             }
         }
-        agenda
+        self.timed.dyn_sort_by_key(|(at, _)| *at);
+        self.timed.drain(..self.started);
+        self.timed.reverse();
+    }
+
+    /// Returns the next fault with a time, and that time, unless another action precedes it.
+    fn leading_fault(&self) -> Option<(SimTime, &PlannedFault)> {
+        let (planned, fault) = self.timed.last()?;
+        let at = SimTime(0) + *planned + self.suspended;
+        let first = self.actions.first_key_value();
+        (first.is_none_or(|(key, _)| *key > (at, self.timed_ordinal))).then_some((at, fault))
     }
 
     pub(crate) fn schedule(&mut self, at: SimTime, action: Action) {
@@ -88,12 +121,20 @@ impl Agenda {
 
     /// Removes and returns the first action, if it is due.
     pub(crate) fn pop_due(&mut self, now: SimTime) -> Option<Action> {
+        if let Some((at, _)) = self.leading_fault() {
+            let (_, fault) = self.timed.pop_if(|_| at <= now)?;
+            self.started += 1;
+            return Some(Action::Fire(fault, None));
+        }
         let first = self.actions.first_entry()?;
         (first.key().0 <= now).then(|| first.remove())
     }
 
     /// Returns the fault that the first action starts, if that is due.
     pub(crate) fn due_fault(&self, now: SimTime) -> Option<&PlannedFault> {
+        if let Some((at, fault)) = self.leading_fault() {
+            return (at <= now).then_some(fault);
+        }
         match self.actions.first_key_value()? {
             ((at, _), Action::Fire(fault, _)) if *at <= now => Some(fault),
             _ => None,
@@ -103,6 +144,7 @@ impl Agenda {
     /// Returns the occurrence of a fault and the node, if the first action is a due kill.
     pub(crate) fn due_kill(&self, now: SimTime) -> Option<(Firing, NodeId)> {
         match self.actions.first_key_value()? {
+            _ if self.leading_fault().is_some() => None,
             ((at, _), Action::FollowUp(by, _, Effect::Kill { node, .. })) if *at <= now => {
                 Some((*by, *node))
             }
@@ -146,6 +188,7 @@ impl Agenda {
     /// Delays the faults that have not started, and the periods in which events trigger them.
     pub(crate) fn suspend(&mut self, delay: Duration) {
         self.suspended += delay;
+        self.timed_ordinal = self.ordinal;
         self.delay(delay, |it| {
             matches!(it, Action::Fire(..) | Action::ContinueStep)
         });
@@ -190,26 +233,32 @@ impl Agenda {
 
     /// Returns the time of the last action before `end`.
     pub(crate) fn last_before(&self, end: SimTime) -> Option<SimTime> {
-        self.actions.range(..(end, 0)).next_back().map(|it| it.0.0)
+        let mut timed = self
+            .timed
+            .iter()
+            .map(|(at, _)| SimTime(0) + *at + self.suspended);
+        let last = self.actions.range(..(end, 0)).next_back();
+        last.map(|((at, _), _)| *at).max(timed.find(|at| *at < end))
     }
 
     /// Returns the time of the next action.
     pub(crate) fn next(&self) -> Option<SimTime> {
-        self.actions.first_key_value().map(|((at, _), _)| *at)
+        let first = self.actions.first_key_value().map(|((at, _), _)| *at);
+        self.leading_fault().map(|(at, _)| at).or(first)
     }
 
     /// Returns whether any fault has a scheduled action.
     pub(crate) fn has_faults(&self) -> bool {
-        !self.actions.is_empty()
+        self.next().is_some()
     }
 
-    /// Returns the events that can trigger the waiting faults.
-    pub(crate) fn awaited(&self) -> impl Iterator<Item = Event> + '_ {
-        self.waiting.iter().map(|waiting| waiting.wait.event)
-    }
-
-    /// Counts an occurrence of `event`, and schedules the faults that it triggers.
-    pub(crate) fn on_event(&mut self, at: SimTime, event: Event, subject: Option<Party>) {
+    /// Counts an occurrence of `event`, and schedules the faults that it triggers. Returns their ids.
+    pub(crate) fn on_event(
+        &mut self,
+        at: SimTime,
+        event: Event,
+        subject: Option<Party>,
+    ) -> Vec<String> {
         let start = SimTime(0) + self.suspended;
         let within = |span: &Span| start + span.min <= at && at < start + span.max;
         let mut due = Vec::new();
@@ -225,11 +274,14 @@ impl Agenda {
                 let start = (at + wait.after).max(waiting.free_at);
                 waiting.free_at =
                     start + waiting.fault.fault.max_duration() + Duration::from_millis(1);
-                due.push((start, Action::Fire(waiting.fault.clone(), subject)));
+                due.push((start, waiting.fault.clone()));
             }
         }
-        due.into_iter()
-            .for_each(|(start, action)| self.schedule(start, action));
+        let ids = due.iter().map(|(_, fault)| fault.id.clone()).collect();
+        for (start, fault) in due {
+            self.schedule(start, Action::Fire(fault, subject));
+        }
+        ids
     }
 }
 
@@ -283,7 +335,6 @@ mod tests {
         let mut agenda = agenda(&format!(
             "  - id: it\n    {when}    pause: {{ target: n1, for: 500ms }}\n"
         ));
-        assert_eq!(agenda.awaited().collect::<Vec<_>>(), [Event::LeaderChanged]);
         let mut starts = Vec::new();
         for at in [
             500, 900, 1_000, 1_100, 1_200, 1_300, 1_400, 1_500, 4_999, 5_000,

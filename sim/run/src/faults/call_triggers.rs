@@ -10,7 +10,7 @@ use crate::{
     record::call_survey::CallSurvey,
 };
 use listeners::Listeners;
-use squall_collections::DynSort;
+use squall_collections::{Collect, DynSort};
 use squall_history::{
     EffectChange, EffectResult, EntryKind, Event, FaultRef, NodeId, OWN_SERVER, Party, SimTime,
     calls::{
@@ -19,9 +19,9 @@ use squall_history::{
     },
 };
 use squall_machine::CallObserver;
-use squall_scenario::{PlannedFault, PlannedStart, PlannedTrigger};
+use squall_scenario::{Plan, PlannedFault, PlannedStart, PlannedTrigger};
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, MutexGuard, Weak},
     time::Duration,
 };
@@ -37,6 +37,7 @@ struct Occurrence<'c> {
 }
 
 /// The faults whose triggers differ at most in `after` and `repeat`. They fire at the same calls.
+#[derive(Clone)]
 struct Group {
     filter: &'static CallFilter,
     /// The faults that can still fire, each with its index in the plan.
@@ -267,6 +268,40 @@ impl CallTriggers {
         triggers
     }
 
+    /// Replaces the triggers of the `earlier` plan with those of one that agrees with it so far.
+    pub(crate) fn adopt(&self, earlier: &Plan, plan: &Plan) {
+        let faults = plan.planned_faults().iter().enumerate();
+        let indexes = faults
+            .map(|(index, fault)| (&fault.id, index))
+            .collect_map();
+        let new_index = |index: usize| indexes.get(&earlier.planned_faults()[index].id).copied();
+        let state = &mut *self.lock();
+        for (index, _) in state.held.iter_mut().flat_map(|call| &mut call.faults) {
+            *index = new_index(*index).expect("a fault whose trigger has fired is in both plans");
+        }
+        // For each fault that can still fire, its earlier group and its remaining repeats.
+        let mut pending = BTreeMap::new();
+        for group in &state.groups {
+            for (index, trigger) in &group.members {
+                pending.extend(new_index(*index).map(|index| (index, (group, trigger.repeat))));
+            }
+        }
+        let continued = |new: Group| {
+            let mut members = new.members;
+            members.retain(|(index, _)| pending.contains_key(index));
+            for (index, trigger) in &mut members {
+                trigger.repeat = pending[index].1;
+            }
+            let (earlier, _) = pending[&members.first()?.0];
+            Some(Group {
+                members,
+                ..earlier.clone()
+            })
+        };
+        let groups = groups(plan.planned_faults()).into_iter();
+        state.groups = groups.filter_map(continued).collect();
+    }
+
     /// Removes and returns the calls whose faults are due. The caller must release their nodes.
     pub(crate) fn take_held(&self) -> Vec<HeldCall> {
         std::mem::take(&mut self.lock().held)
@@ -325,6 +360,7 @@ impl CallTriggers {
         };
         for (index, _) in &fired {
             let id = &context.plan.planned_faults()[*index].id;
+            context.past().note_trigger(id, it.at);
             let saw = trigger_observation(id, &description);
             context.record(EntryKind::Node { node, saw });
         }

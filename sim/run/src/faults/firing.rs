@@ -48,7 +48,10 @@ use crate::{
     },
     phases::test_program::TEST_ENDED,
     record::recorder::AwaitedEvent,
-    recovery::disk_error_restarts::{awaits_remount, restart, restart_read_only_nodes},
+    recovery::{
+        disk_error_restarts::{awaits_remount, restart, restart_read_only_nodes},
+        doubts,
+    },
 };
 use endings::{Ending, Running};
 use squall_effect::{DiskChange, Effect, Exemption, FailpointAction, Party};
@@ -57,9 +60,11 @@ use squall_history::{
     calls::CallFilter,
 };
 use squall_judge::find_early_faults;
-use squall_scenario::{ClusterView, FAULTS_EXTENDED, PlannedFault, faults::Family};
+use squall_scenario::{ClusterView, FAULTS_EXTENDED, Plan, PlannedFault, faults::Family};
 use std::{
     collections::{BTreeMap, BTreeSet},
+    future::poll_fn,
+    task::Poll,
     time::Duration,
 };
 use steps::Steps;
@@ -70,10 +75,19 @@ const READY_POLL: Duration = Duration::from_millis(20);
 /// The interval at which a run whose faults were all early checks whether the service works.
 const WORK_POLL: Duration = Duration::from_millis(100);
 
+/// The reason why the scheduler has stopped waiting.
+enum Wake {
+    Due,
+    Event(AwaitedEvent),
+    NewPlan,
+}
+
 /// The scheduler of a plan's faults.
 pub(crate) struct Faults<'r> {
     interpreter: &'r Interpreter,
     calls: &'r CallTriggers,
+    /// The plan that is followed, which a clone may replace at a tick.
+    plan: &'r Plan,
     agenda: Agenda,
     steps: Steps<'r>,
     /// The faults that an event or a step may end.
@@ -102,6 +116,7 @@ impl<'r> Faults<'r> {
         Faults {
             interpreter,
             calls,
+            plan: &context.plan,
             steps: Steps::new(context),
             running: Vec::new(),
             agenda: Agenda::new(context.plan.planned_faults()),
@@ -122,16 +137,10 @@ impl<'r> Faults<'r> {
     /// Fires faults until the plan's duration has passed.
     pub(crate) async fn run(mut self) {
         let (context, calls) = (&self.interpreter.context, self.calls);
-        // Always watch for failpoint hits, because this loop schedules the restart or resume after
-        // one.
-        context.recorder.await_events(
-            (self.agenda.awaited())
-                .chain(context.plan.awaited_events())
-                .chain([Event::FailpointHit])
-                .collect(),
-        );
+        self.await_events();
         self.run_steps();
         let has_lasted = self.fire_until_end().await;
+        context.past().close(context.now());
         self.abandon_steps();
         if has_lasted && context.plan.repeats_early_faults() {
             self.repeat_early_faults().await;
@@ -155,6 +164,42 @@ impl<'r> Faults<'r> {
         );
     }
 
+    fn await_events(&self) {
+        // Always watch for failpoint hits, because the restart or resume after one is scheduled here.
+        let events = self.plan.awaited_events().chain([Event::FailpointHit]);
+        self.interpreter
+            .context
+            .recorder
+            .await_events(events.collect());
+    }
+
+    /// Waits for an event, for a new plan or until the time `until`.
+    async fn next_wake(&self, until: SimTime) -> Wake {
+        let context = &self.interpreter.context;
+        let mut late = std::pin::pin!(async {
+            context.approach(|| Some(until)).await;
+            context.machine.sleep_until(until).await;
+        });
+        poll_fn(|cx| {
+            if !std::ptr::eq(self.plan, &*context.plan) {
+                return Poll::Ready(Wake::NewPlan);
+            }
+            match context.recorder.poll_event(cx) {
+                Poll::Ready(awaited) => Poll::Ready(Wake::Event(awaited)),
+                Poll::Pending => late.as_mut().poll(cx).map(|()| Wake::Due),
+            }
+        })
+        .await
+    }
+
+    /// Continues with the run's new plan, which agrees with the earlier one so far.
+    fn adopt_plan(&mut self) {
+        self.plan = &self.interpreter.context.plan;
+        self.agenda.adopt(self.plan.planned_faults());
+        self.steps.adopt(&self.interpreter.context);
+        self.await_events();
+    }
+
     /// Delays the heal while a trial freezes the commands or disrupts their traffic.
     async fn await_trial(&mut self) {
         let context = &self.interpreter.context;
@@ -175,16 +220,23 @@ impl<'r> Faults<'r> {
             let next = self.agenda.next().map_or(end, |at| at.min(end));
             let cut_off = context.plan.cut_off().filter(|at| *at <= next);
             let next = cut_off.unwrap_or(next);
-            if let Some(awaited) = context.recorder.next_event(&context.machine, next).await {
-                for (event, host) in self.calls.take_heard() {
-                    self.react(event, Some(host));
+            match self.next_wake(next).await {
+                Wake::Due => {}
+                Wake::NewPlan => {
+                    self.adopt_plan();
+                    continue;
                 }
-                self.handle_calls(self.calls.take_held());
-                if awaited.event == TEST_ENDED {
-                    return false;
+                Wake::Event(awaited) => {
+                    for (event, host) in self.calls.take_heard() {
+                        self.react(event, Some(host));
+                    }
+                    self.handle_calls(self.calls.take_held());
+                    if awaited.event == TEST_ENDED {
+                        return false;
+                    }
+                    self.handle_event(awaited);
+                    continue;
                 }
-                self.handle_event(awaited);
-                continue;
             }
             if cut_off.is_some() {
                 context.extend_faults(Duration::ZERO);
@@ -244,7 +296,9 @@ impl<'r> Faults<'r> {
         if event != CALL_HEARD && CallFilter::of(event).is_none() {
             self.react(event, subject);
         }
-        self.agenda.on_event(at, event, subject);
+        for id in self.agenda.on_event(at, event, subject) {
+            self.interpreter.context.past().note_trigger(&id, at);
+        }
     }
 
     /// Passes an event to the faults that end with it, and then to the current step.
@@ -502,6 +556,9 @@ impl<'r> Faults<'r> {
         if !self.overlaps.should_apply(firing, &effect, incarnation) {
             return;
         }
+        if let Some(Party::Node(_)) = stopped_party(&effect) {
+            doubts::record(self.interpreter);
+        }
         if let Effect::Stop { node, .. } = effect {
             self.graces.begin(self.interpreter, firing, node);
         }
@@ -640,7 +697,15 @@ impl<'r> Faults<'r> {
     }
 
     fn fire(&mut self, fault: &PlannedFault, subject: Option<Party>) {
-        let view = self.view(subject);
+        // A plan may have thousands of names, so the view borrows them.
+        let view = self.take_view(subject);
+        let bound = self.fire_in(fault, &view);
+        self.bound = view.bound;
+        self.bound.extend(fault.bind.clone().zip(bound));
+    }
+
+    /// Returns the hosts that get the fault's name.
+    fn fire_in(&mut self, fault: &PlannedFault, view: &ClusterView) -> Option<Vec<Party>> {
         let named = FaultRef {
             id: fault.id.clone(),
             kind: fault.fault.kind().to_string(),
@@ -651,18 +716,22 @@ impl<'r> Faults<'r> {
             && fault.fault.info().family != Family::Load
             && fault.fault.facts().unseen.is_none()
         {
-            return;
+            return None;
         }
         if self.are_faults_stopped() {
-            return context.record_effect(&named, vec![], Change::Nothing, EffectResult::Spared);
+            context.record_effect(&named, vec![], Change::Nothing, EffectResult::Spared);
+            return None;
         }
         if context.plan.repeats_early_faults() && !self.steps.has_fault(&fault.id) {
-            self.fired.push((context.now(), fault.clone(), subject));
+            self.fired
+                .push((context.now(), fault.clone(), view.subject));
         }
-        let mut effects = fault.fault.effects(&view);
-        if let Some(name) = &fault.bind {
-            self.bind(name, fault.fault.resolve_target(&view));
+        if fault.fault.info().family != Family::Load {
+            doubts::record(self.interpreter);
         }
+        let mut effects = fault.fault.effects(view);
+        let bound = (fault.bind.as_ref())
+            .and_then(|name| self.announce_name(name, fault.fault.resolve_target(view)));
         let facts = fault.fault.facts();
         if let Some(timeout) = facts.client_timeout {
             let end = context.now() + fault.fault.max_duration();
@@ -678,19 +747,20 @@ impl<'r> Faults<'r> {
         if let (Some(settings), Some(unseen)) = (facts.unseen, &mut self.unseen)
             && !effects.is_empty()
         {
-            return unseen.push(UnseenRestart {
+            unseen.push(UnseenRestart {
                 fault: named,
                 settings,
-                targets: fault.fault.resolve_target(&view),
+                targets: fault.fault.resolve_target(view),
                 effects: effects.into_iter().map(|it| it.1).collect(),
             });
+            return bound;
         }
         let now = context.now();
         let firing = self.next_firing();
         let is_order = |(_, effect): &(Duration, Effect)| matches!(effect, Effect::Order(_));
         // The recipient of an order keeps track of it.
         if effects.is_empty() || !effects.iter().all(is_order) {
-            self.begin(firing, fault, &named, &view, &mut effects);
+            self.begin(firing, fault, &named, view, &mut effects);
         }
         let (at_once, later): (Vec<_>, Vec<_>) =
             effects.into_iter().partition(|(after, _)| after.is_zero());
@@ -701,6 +771,7 @@ impl<'r> Faults<'r> {
         at_once
             .into_iter()
             .for_each(|(_, effect)| self.perform(firing, &named, effect));
+        bound
     }
 
     /// Prepares for the effects of a firing, and starts to track it.
@@ -735,12 +806,12 @@ impl<'r> Faults<'r> {
         });
     }
 
-    /// Gives `hosts` the name of an `as`. Without any, the name keeps its previous meaning.
-    fn bind(&mut self, name: &str, hosts: Vec<Party>) {
-        if !hosts.is_empty() {
-            self.interpreter.context.recorder.bind(name, &hosts);
-            self.bound.insert(name.to_string(), hosts);
-        }
+    /// Passes the name of an `as` to the triggers, and returns its `hosts`. Without any, the name keeps its
+    /// previous meaning.
+    fn announce_name(&self, name: &str, hosts: Vec<Party>) -> Option<Vec<Party>> {
+        let hosts = Some(hosts).filter(|hosts| !hosts.is_empty())?;
+        self.interpreter.context.recorder.bind(name, &hosts);
+        Some(hosts)
     }
 
     /// Influences what survives if `fault` is a power loss.
@@ -760,7 +831,7 @@ impl<'r> Faults<'r> {
         }
     }
 
-    fn view(&self, subject: Option<Party>) -> ClusterView {
+    fn take_view(&mut self, subject: Option<Party>) -> ClusterView {
         let context = &self.interpreter.context;
         let mut nodes = self.interpreter.membership.started();
         nodes.retain(|it| !self.interpreter.membership.state(*it).has_completed);
@@ -770,7 +841,7 @@ impl<'r> Faults<'r> {
             leader: context.recorder.leader(),
             subject,
             holder: context.recorder.holder(),
-            bound: self.bound.clone(),
+            bound: std::mem::take(&mut self.bound),
         }
     }
 }

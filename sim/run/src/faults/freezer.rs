@@ -3,12 +3,12 @@
 use crate::{
     context::RunContext,
     membership::Membership,
-    trial::{COMMANDS_FROZEN, COMMANDS_THAWED, Cut, CutKind, Freeze},
+    trial::{COMMANDS_FROZEN, COMMANDS_THAWED, Cut, CutKind, Freeze, Trial},
 };
 use futures_util::future::{join_all, join3};
 use squall_history::{ClientId, EntryKind, Event, EventKind, Party, SimTime};
 use squall_machine::{CutOff, CutOffKind, HostId};
-use std::{future::poll_fn, sync::atomic::Ordering::Relaxed, task::Poll, time::Duration};
+use std::{sync::atomic::Ordering::Relaxed, time::Duration};
 
 /// The event with which a trial ends the active faults. It is not recorded.
 pub(crate) const END_FAULTS: Event = Event::custom(&EventKind {
@@ -37,13 +37,14 @@ pub(crate) fn ready_deadline(context: &RunContext, start: SimTime) -> SimTime {
     start + least.max(within + context.plan.overtime())
 }
 
-/// Performs the run's trial. A copy of a paused run receives its trial late, and is polled again at
-/// each of [`Trial::times`](crate::trial::Trial::times).
+/// Performs the run's trial, which a clone may replace until it starts.
 pub(crate) async fn perform_trial(context: &RunContext, membership: &Membership) {
     let Some(host) = context.command_host() else {
         return;
     };
-    let trial = poll_fn(|_| context.trial.get().map_or(Poll::Pending, Poll::Ready)).await;
+    let start = || (*context.trial() != Trial::default()).then(|| context.trial().start());
+    context.approach(start).await;
+    let trial = context.trial();
     let end_faults = async {
         if let Some(at) = trial.faults_end {
             context.machine.sleep_until(at).await;

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 const NAMES_MAX: usize = 12;
 
 /// The names of requests and of responses.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct SeenMessages([BTreeSet<String>; 2]);
 
 impl SeenMessages {

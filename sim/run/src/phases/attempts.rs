@@ -1,6 +1,6 @@
 //! Lets the observers of a run see its attempts as one. See [`BusyWaits`].
 
-use crate::record::recorder::ContinueFn;
+use crate::record::monitor::ContinueFn;
 use squall_history::SimTime;
 use squall_machine::{BusyWaits, DeviceEvent, HostId, PacketEvent, Tap, Wire};
 use std::sync::{Arc, Mutex};

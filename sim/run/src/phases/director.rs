@@ -50,7 +50,7 @@ pub(crate) struct Director {
     context: Arc<RunContext>,
     pack: Arc<dyn Pack>,
     interpreter: Interpreter,
-    calls: Arc<CallTriggers>,
+    pub(crate) calls: Arc<CallTriggers>,
     /// This is set if the run only measures the service.
     survey: Option<Arc<CallSurvey>>,
 }

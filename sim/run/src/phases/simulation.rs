@@ -1,20 +1,26 @@
 //! Creates the machine for a plan, runs its setup phase and its scenario, and collects the result.
 
 use crate::{
+    branching::{
+        branch::Branch,
+        course::Course,
+        link::{CloneLink, PauseAt},
+        past::Past,
+        ticks::{Link, has_ticks, tick},
+        versions::Versions,
+    },
     clients::command_clients::CommandClients,
     context::{CurrentPlan, RunContext, changes_members},
     faults::{
         freezer::perform_trial, inferred_leader::InferredLeader, message_faults::needs_messages,
     },
-    finished::{BranchEnd, Run},
+    finished::Run,
     hosting::Hosting,
     membership::{Membership, node_hosts},
     pack::Pack,
     phases::{
         attempts::{NewEvents, share_monitor},
-        branch::Branch,
         director::Director,
-        pauses::PauseSchedule,
         setup::{set_up, takeover},
         warm_up::end_unused_clients,
     },
@@ -23,12 +29,11 @@ use crate::{
         call_survey::CallSurvey,
         delivery_tap::DeliveryTap,
         disk_survey::DiskSurvey,
-        recorder::{MonitorSchedule, Recorded, Recorder},
+        recorder::{Recorded, Recorder},
         tee::tee,
     },
-    recovery::heal::with_background,
+    recovery::{doubts::Doubts, heal::with_background},
     requests::{CallTap, run_tests_until},
-    trial::Trial,
 };
 use squall_collections::Collect;
 use squall_history::{EntryKind, ProbedState, SimTime, digest_of, stacks::DumpReason};
@@ -80,7 +85,7 @@ impl std::error::Error for RunError {}
 /// The way in which a template continues.
 pub enum Continuation {
     /// This is a copy of the OS process, which runs the branch.
-    Copy(Box<Branch>, BranchEnd),
+    Copy(Box<Branch>, Box<dyn CloneLink>),
     /// Its tests advance to the request at which this plan takes over from them.
     Advance(Box<Plan>),
     /// It ends.
@@ -91,17 +96,22 @@ pub enum Continuation {
 /// a plan's setup phase.
 pub type ServeFn = Box<dyn FnMut(&dyn Fn(&Plan) -> Ordering) -> Continuation + Send>;
 
-/// Options for observing a run. They may stop it early, but do not otherwise change it.
+/// Options for observing a run. They do not change it.
 #[derive(Default)]
 pub(crate) struct Observer {
     pub(crate) tap: Option<Arc<dyn Tap>>,
-    /// The time at which to stop the run and collect the nodes' state.
-    pub(crate) until: Option<SimTime>,
     pub(crate) disks: Option<Arc<DiskSurvey>>,
     pub(crate) stacks: Option<Arc<StackLog>>,
     pub(crate) fork: Option<ServeFn>,
-    pub(crate) pauses: Option<Arc<Mutex<PauseSchedule>>>,
     pub(crate) survey: Option<Arc<CallSurvey>>,
+}
+
+/// The result of [`simulate`].
+pub(crate) struct Outcome {
+    pub(crate) run: Run,
+    /// The nodes' state, if the run was stopped at a given time.
+    pub(crate) holdings: Option<ProbedState>,
+    pub(crate) past: Past,
 }
 
 /// Returns the configuration of the simulated machine on which `plan` runs.
@@ -157,14 +167,14 @@ fn limits(plan: &Plan) -> BTreeMap<String, usize> {
         .collect_map()
 }
 
-/// Runs `branch` on a new machine. Also returns the nodes' state, if the observer stopped the run.
+/// Runs `branch` on a new machine.
 ///
 /// The run starts again whenever a program gets stuck in a busy wait that can be avoided.
 pub(crate) fn simulate(
     mut branch: Branch,
     pack: Arc<dyn Pack>,
     observer: Observer,
-) -> Result<(Run, Option<ProbedState>), RunError> {
+) -> Result<Outcome, RunError> {
     let waits = Arc::new(BusyWaits::default());
     if !Hosting::of(&*pack).may_busy_wait {
         return attempt(waits, branch, pack, observer);
@@ -187,8 +197,6 @@ pub(crate) fn simulate(
         let observer = Observer {
             stacks: observer.stacks.clone(),
             tap: tap.clone(),
-            until: observer.until,
-            pauses: observer.pauses.clone(),
             disks: observer.disks.clone(),
             survey: observer.survey.clone().inspect(|it| it.clear()),
             fork: fork.clone().map(|it| -> ServeFn {
@@ -211,13 +219,11 @@ fn attempt(
     Observer {
         stacks,
         tap,
-        until,
         disks,
         fork,
-        pauses,
         survey,
     }: Observer,
-) -> Result<(Run, Option<ProbedState>), RunError> {
+) -> Result<Outcome, RunError> {
     let setup = branch.plan.setup_plan();
     let whole = branch_config(&branch, &*pack)?;
     let first = match &setup {
@@ -228,6 +234,9 @@ fn attempt(
         },
         None => whole,
     };
+    let is_cluster_of_binaries = pack.runs_binaries() && branch.plan.nodes() > 1;
+    let doubts = is_cluster_of_binaries.then(|| Arc::new(Doubts::new(first.nodes)));
+    let tap = (doubts.clone().map(|doubts| tee(doubts, tap.clone()))).or(tap);
     let recorder = Arc::new_cyclic(|recorder| {
         // Even if this plan does not need the leader, a clone's plan may.
         let tap = if branch.plan.can_infer_leader() {
@@ -261,16 +270,16 @@ fn attempt(
         if let Some(tap) = &call_tap {
             machine.intercept_messages(tap.clone());
         }
-        let whole = setup.is_none().then(|| branch.plan.clone());
+        let whole = Versions::default();
+        if setup.is_none() {
+            whole.set(branch.plan.clone());
+        }
         let context = Arc::new(RunContext {
             machine,
             recorder,
-            plan: CurrentPlan {
-                setup,
-                whole: whole.map(OnceLock::from).unwrap_or_default(),
-            },
+            plan: CurrentPlan { setup, whole },
             spared: OnceLock::new(),
-            trial: OnceLock::new(),
+            trial: Versions::default(),
             trial_steps: Arc::default(),
             is_command_clock_behind: Default::default(),
             suspended: Default::default(),
@@ -280,6 +289,9 @@ fn attempt(
             replica_states: Default::default(),
             standby: Arc::default(),
             work: Arc::default(),
+            next_tick: SimTime::MAX.0.into(),
+            past: Mutex::default(),
+            doubts,
         });
         let membership = Arc::new(Membership::new(context.clone(), pack.clone()));
         let mut commands = None;
@@ -295,15 +307,10 @@ fn attempt(
             commands: Mutex::new(commands),
         };
         let is_template = fork.is_some();
-        match (simulation.end_setup(fork).await, pauses) {
-            (Some((branch, end)), _) => {
-                let ending = simulation.play(branch, None).await;
-                simulation.end_copy(ending, end).await;
-                simulation.end(None)
-            }
-            _ if is_template => simulation.end(None),
-            (_, Some(pauses)) => simulation.play_with_pauses(branch, pauses).await,
-            _ => simulation.play(branch, until).await,
+        match simulation.end_setup(fork).await {
+            Some((branch, link)) => simulation.play_in_clone(branch, link).await,
+            None if is_template => simulation.end(None),
+            None => simulation.play(branch, &Link::default()).await,
         }
     });
     let ran = ran.or_else(|error| {
@@ -318,9 +325,9 @@ fn attempt(
         RunError::Harness(text.unwrap_or_else(|| "a panic without a message".to_string()))
     })?;
     let digesting = cpu_clock();
-    let (mut run, holdings) = ending.into_run(cpu)?;
-    run.cpu += digesting.elapsed();
-    Ok((run, holdings))
+    let mut outcome = ending.into_outcome(cpu)?;
+    outcome.run.cpu += digesting.elapsed();
+    Ok(outcome)
 }
 
 fn branch_config(branch: &Branch, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
@@ -360,7 +367,7 @@ impl Simulation {
 
     /// Runs the tests as far as the setup phase needs, and then lets `serve` copy the OS process.
     /// Returns the run of a copy.
-    async fn end_setup(&self, mut serve: Option<ServeFn>) -> Option<(Branch, BranchEnd)> {
+    async fn end_setup(&self, mut serve: Option<ServeFn>) -> Option<(Branch, Box<dyn CloneLink>)> {
         let (context, commands) = (&*self.context, self.commands().take());
         let (mut awaited, mut copy) = (takeover(&context.plan).cloned(), None);
         let progress = |plan: &Plan| {
@@ -390,8 +397,9 @@ impl Simulation {
         copy
     }
 
-    /// Runs the scenario to its end, or to the time `until`.
-    async fn play(&self, branch: Branch, until: Option<SimTime>) -> Ending {
+    /// Runs the scenario to its end, or to the time at which the branch stops.
+    async fn play(&self, branch: Branch, link: &Link) -> Ending {
+        let until = branch.until;
         let RunContext {
             machine,
             recorder,
@@ -400,10 +408,16 @@ impl Simulation {
             ..
         } = &*self.context;
         let config = branch_config(&branch, &*self.pack).expect("the plan must fit the pack");
-        if plan.whole.set(branch.plan).is_ok() {
+        let has_ticks = self.pack.runs_binaries() && has_ticks(&branch.plan);
+        let will_pause = (link.borrow().iter()).any(|link| link.pause_at() != PauseAt::default());
+        let course = will_pause.then(|| Course::of(&branch));
+        plan.whole.set(branch.plan);
+        if plan.setup.is_some() {
             machine.end_setup(&config);
             end_unused_clients(&self.context);
             configure_streams(machine, plan.profile().framing, &*self.pack);
+        } else {
+            machine.set_reseed(config.reseed);
         }
         let what_if = plan.what_if();
         machine.make_disks_safer(&what_if.contents, &what_if.names, what_if.ext4);
@@ -413,9 +427,7 @@ impl Simulation {
         if let Some(exemption) = branch.overrides.spared {
             _ = spared.set(exemption);
         }
-        if branch.trial != Trial::default() {
-            _ = self.context.trial.set(branch.trial);
-        }
+        self.context.trial.set(branch.trial);
         let mut commands = self.commands().take();
         if commands.is_none() {
             commands = CommandClients::start(&self.context, &*self.pack).await;
@@ -428,13 +440,9 @@ impl Simulation {
             commands,
         );
         director.apply_zones(&config.link);
-        if let Some(should_continue) = branch.should_continue {
-            let schedule = if branch.by_phases {
-                MonitorSchedule::BetweenPhases
-            } else {
-                MonitorSchedule::Often
-            };
-            recorder.monitor(should_continue, schedule, plan.command_host().is_some());
+        if branch.should_continue.is_some() || course.is_some() {
+            recorder.start_monitor(plan.command_host().is_some());
+            recorder.set_monitor(branch.should_continue, branch.by_phases);
         }
         let work = &self.context.work;
         work.start(machine, recorder.clone(), config.nodes, plan);
@@ -444,6 +452,9 @@ impl Simulation {
         )));
         let is_cut = tokio::select! {
             biased;
+            () = tick(&self.context, &director.calls, course, link), if has_ticks => {
+                unreachable!("ticks never end")
+            }
             () = &mut whole => false,
             () = machine.sleep_until(until.unwrap_or(SimTime::MAX)), if until.is_some() => true,
             () = work.exhausted.notified() => return self.end_exhausted(),
@@ -474,23 +485,18 @@ impl Simulation {
         self.end(None)
     }
 
-    /// Runs the scenario with pauses, in which the OS process may be copied.
-    async fn play_with_pauses(&self, branch: Branch, pauses: Arc<Mutex<PauseSchedule>>) -> Ending {
-        let (_pauses, end) = PauseSchedule::start(pauses, &self.context);
-        let ending = self.play(branch, None).await;
-        let Some(end) = end.take() else {
-            return ending;
-        };
-        self.end_copy(ending, end).await;
-        self.end(None)
-    }
-
-    async fn end_copy(&self, ending: Ending, end: BranchEnd) {
+    /// Runs the scenario in a copy of the OS process, and ends that.
+    async fn play_in_clone(&self, branch: Branch, link: Box<dyn CloneLink>) -> Ending {
+        let link = Link::new(Some(link));
+        let ending = self.play(branch, &link).await;
         if let Some((cpu, memory)) = self.context.machine.shut_down().await
-            && let Ok((run, _)) = ending.into_run(cpu)
+            && let Ok(Outcome { run, past, .. }) = ending.into_outcome(cpu)
+            && let Some(link) = link.borrow_mut().as_mut()
         {
-            end(run, memory);
+            link.end(run, past, memory);
         }
+        drop(link);
+        unreachable!("a clone ends with its link")
     }
 
     fn end(&self, holdings: Option<ProbedState>) -> Ending {
@@ -505,6 +511,7 @@ impl Simulation {
         Ending {
             recorded,
             holdings,
+            past: self.context.past_so_far(),
             at: self.context.now(),
         }
     }
@@ -514,6 +521,7 @@ impl Simulation {
 struct Ending {
     recorded: Recorded,
     holdings: Option<ProbedState>,
+    past: Past,
     at: SimTime,
 }
 
@@ -535,14 +543,16 @@ impl Ending {
         Some(Ending {
             recorded: recorder.take(),
             holdings: None,
+            past: Past::default(),
             at,
         })
     }
 
-    fn into_run(self, cpu: Duration) -> Result<(Run, Option<ProbedState>), RunError> {
+    fn into_outcome(self, cpu: Duration) -> Result<Outcome, RunError> {
         let Ending {
             recorded,
             holdings,
+            past,
             at,
         } = self;
         if let Some(reason) = recorded.harness_failure {
@@ -556,6 +566,10 @@ impl Ending {
             overflowed: recorded.overflowed,
             stopped: recorded.stopped || holdings.is_some(),
         };
-        Ok((run, holdings))
+        Ok(Outcome {
+            run,
+            holdings,
+            past,
+        })
     }
 }

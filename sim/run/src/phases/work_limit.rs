@@ -11,7 +11,7 @@ use squall_machine::{Machine, Work};
 use squall_scenario::Plan;
 use std::sync::{
     Arc, Mutex, MutexGuard, OnceLock,
-    atomic::{AtomicU64, Ordering::Relaxed},
+    atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
 };
 use tokio::sync::Notify;
 
@@ -83,6 +83,8 @@ pub(crate) struct WorkLimit {
     share: OnceLock<u64>,
     pub(crate) exhausted: Notify,
     pub(crate) stop_requested: Notify,
+    /// True once either has been notified.
+    is_ending: AtomicBool,
 }
 
 impl WorkLimit {
@@ -117,11 +119,26 @@ impl WorkLimit {
         let (has_served, is_calm) = (recorder.take_success(), !recorder.has_effect());
         self.livelock().advance(work, has_served, is_calm);
         if self.meter().advance(work, has_served) == State::Exhausted || self.has_spent_share() {
+            self.is_ending.store(true, Relaxed);
             self.exhausted.notify_one();
         }
         if MUST_STOP.get().is_some_and(|it| it()) {
+            self.is_ending.store(true, Relaxed);
             self.stop_requested.notify_one();
         }
+    }
+
+    pub(crate) fn is_ending(&self) -> bool {
+        self.is_ending.load(Relaxed)
+    }
+
+    /// Returns whether a run with a shorter duration could have reached its limit by now.
+    pub(crate) fn depends_on_duration(&self) -> bool {
+        self.meter().depends_on_duration
+    }
+
+    pub(crate) fn set_duration(&self, duration: std::time::Duration) {
+        self.meter().set_duration(duration);
     }
 
     fn has_spent_share(&self) -> bool {
@@ -141,6 +158,10 @@ impl WorkLimit {
     /// Starts a wait for the service to recover. Only such waits use the [`livelock_share`].
     pub(crate) fn begin_wait(&self) {
         self.livelock().begin_wait();
+    }
+
+    pub(crate) fn is_waiting(&self) -> bool {
+        self.livelock().is_waiting
     }
 
     /// Ends that wait, because further faults follow.

@@ -10,6 +10,7 @@ use crate::{
         events::{DerivedEvent, EventDeriver},
         invariants::{CapturedValues, Invariants, Source},
         io_tracker::IoTracker,
+        monitor::{ContinueFn, Monitor},
         skipped_tests::SkippedTests,
         tee::tee,
         watched::Watched,
@@ -25,12 +26,12 @@ use squall_history::{
     NodeId, Notice, Observation, SimTime, assertions::SdkReport, calls::Callers, incidents,
 };
 use squall_judge::Elections;
-use squall_machine::{HostId, Machine, Tap, Watcher};
+use squall_machine::{HostId, Tap, Watcher};
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     future::{Future, poll_fn},
     sync::{Arc, Mutex, MutexGuard},
-    task::{Poll, Waker},
+    task::{Context, Poll, Waker},
 };
 
 /// The maximum number of entries in a history. Later entries are dropped, and
@@ -39,59 +40,6 @@ pub const HISTORY_MAX: usize = 4_000_000;
 /// The initial capacity of a history, in entries. Untouched memory is free, whereas growing the
 /// vector briefly needs two copies.
 const HISTORY_CAPACITY: usize = 1 << 17;
-
-/// A callback that receives the history entries added since its last call, and returns whether the
-/// run should continue.
-///
-/// It runs inside the simulation and must not affect it. So it must not use randomness, read a
-/// clock or create a std `HashMap`. Send such work to a thread that already exists.
-pub type ContinueFn = Box<dyn FnMut(&[Entry]) -> bool + Send>;
-
-/// The points at which a [`ContinueFn`] is called.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum MonitorSchedule {
-    /// The callback is called repeatedly as the history grows.
-    #[default]
-    Often,
-    /// The callback is called when the run ends all faults, and again before the final reads.
-    BetweenPhases,
-}
-
-struct Monitor {
-    should_continue: ContinueFn,
-    schedule: MonitorSchedule,
-    /// The number of history entries already passed to the callback. The next call happens when the
-    /// history has `next` entries.
-    seen: usize,
-    next: usize,
-    /// The fewest entries between two calls.
-    step: usize,
-}
-
-impl Monitor {
-    /// The usual [`step`](Self::step). The first call comes after two of them.
-    const STEP: usize = 128;
-
-    /// The step in a run with commands. One execution has few entries, but may be a whole test suite.
-    const COMMAND_STEP: usize = 2;
-
-    /// Returns the history length at which to call the callback next. The history grows by an
-    /// eighth between calls, so rechecking all of it on every call costs about nine times as much
-    /// in total as checking it once.
-    fn next_check(&self, entries: usize) -> usize {
-        entries + (entries / 8).max(self.step)
-    }
-
-    fn is_due(&self, entries: &[Entry]) -> bool {
-        let last = entries.last().map(|entry| &entry.what);
-        match self.schedule {
-            MonitorSchedule::Often => self.next <= entries.len(),
-            MonitorSchedule::BetweenPhases => {
-                matches!(last, Some(EntryKind::Healed { .. } | EntryKind::FinalReads))
-            }
-        }
-    }
-}
 
 /// An occurrence of an event that can trigger a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -121,6 +69,8 @@ struct RecorderState {
     awaited: BTreeSet<Event>,
     unseen: VecDeque<AwaitedEvent>,
     event_waker: Option<Waker>,
+    /// The first occurrence of each event, if those are noted.
+    first_events: Option<BTreeMap<Event, SimTime>>,
     /// The hosts whose process exited because of an injected error.
     fault_exits: VecDeque<HostId>,
     fault_exit_waker: Option<Waker>,
@@ -253,6 +203,7 @@ impl Recorder {
             awaited: BTreeSet::new(),
             unseen: VecDeque::new(),
             event_waker: None,
+            first_events: None,
             fault_exits: VecDeque::new(),
             fault_exit_waker: None,
             damaged: BTreeSet::new(),
@@ -317,35 +268,37 @@ impl Recorder {
         self.has_recorded(|it| matches!(it, EntryKind::Effect(effect) if effect.fault != heal))
     }
 
-    /// Sets the events that [`Recorder::next_event`] returns from now on.
+    /// Sets the events that [`Recorder::poll_event`] returns from now on.
     pub(crate) fn await_events(&self, events: BTreeSet<Event>) {
         self.lock().awaited = events;
     }
 
-    /// Makes [`Recorder::next_event`] return an event that is not derived from the history.
+    /// Makes [`Recorder::poll_event`] return an event that is not derived from the history.
     pub(crate) fn announce(&self, at: SimTime, event: Event, subject: Party) {
         self.lock().announce(at, event, Some(subject));
     }
 
-    /// Waits for the next occurrence of an event set with [`Recorder::await_events`]. Returns
-    /// `None` if there is none by the time `until`.
-    pub(crate) async fn next_event(
-        &self,
-        machine: &Machine,
-        until: SimTime,
-    ) -> Option<AwaitedEvent> {
-        let mut late = std::pin::pin!(machine.sleep_until(until));
-        poll_fn(|cx| {
-            {
-                let mut state = self.lock();
-                if let Some(awaited) = state.unseen.pop_front() {
-                    return Poll::Ready(Some(awaited));
-                }
-                state.event_waker = Some(cx.waker().clone());
-            }
-            late.as_mut().poll(cx).map(|()| None)
-        })
-        .await
+    /// Takes the next occurrence of an event set with [`Recorder::await_events`].
+    pub(crate) fn poll_event(&self, cx: &Context<'_>) -> Poll<AwaitedEvent> {
+        let mut state = self.lock();
+        let awaited = state.unseen.pop_front();
+        if awaited.is_none() {
+            state.event_waker = Some(cx.waker().clone());
+        }
+        awaited.map_or(Poll::Pending, Poll::Ready)
+    }
+
+    /// Starts to note the first occurrence of each event.
+    pub(crate) fn note_first_events(&self) {
+        self.lock().first_events = Some(BTreeMap::new());
+    }
+
+    /// Returns those occurrences, by the name of the event.
+    pub(crate) fn first_events(&self) -> BTreeMap<String, SimTime> {
+        let state = self.lock();
+        let all = state.first_events.iter().flatten();
+        all.map(|(event, at)| (event.name().to_string(), *at))
+            .collect()
     }
 
     /// Waits until a process exits because of an injected error, and returns its host.
@@ -569,32 +522,20 @@ impl Recorder {
         self.lock().events.configurations().possible(founders)
     }
 
-    /// Installs a callback that may stop the run early.
-    pub(crate) fn monitor(
-        &self,
-        should_continue: ContinueFn,
-        schedule: MonitorSchedule,
-        has_commands: bool,
-    ) {
-        let step = if has_commands {
-            Monitor::COMMAND_STEP
-        } else {
-            Monitor::STEP
-        };
-        self.lock().monitor = Some(Monitor {
-            should_continue,
-            schedule,
-            seen: 0,
-            next: 2 * step,
-            step,
-        });
+    /// Starts to follow the points at which the run may be stopped early.
+    pub(crate) fn start_monitor(&self, has_commands: bool) {
+        self.lock().monitor = Some(Monitor::new(has_commands));
     }
 
-    /// Passes the whole history to another callback, which is called when the present one would be.
-    pub(crate) fn replace_monitor(&self, should_continue: ContinueFn) {
-        if let Some(monitor) = &mut self.lock().monitor {
-            (monitor.should_continue, monitor.seen) = (should_continue, 0);
-        }
+    /// Replaces the callback that may stop it. Returns false if that would have done so by now.
+    pub(crate) fn set_monitor(&self, should_continue: Option<ContinueFn>, by_phases: bool) -> bool {
+        let state = &mut *self.lock();
+        (state.monitor.as_mut())
+            .is_some_and(|monitor| monitor.set(should_continue, by_phases, &state.history))
+    }
+
+    pub(crate) fn is_stopped(&self) -> bool {
+        self.lock().stopped
     }
 
     /// Stops the run, and ignores all further entries.
@@ -602,7 +543,7 @@ impl Recorder {
         self.lock().stop();
     }
 
-    /// Runs `body` until it completes, or until the callback installed with [`Recorder::monitor`]
+    /// Runs `body` until it completes, or until the callback installed with [`Recorder::set_monitor`]
     /// stops the run.
     pub(crate) async fn unless_stopped(&self, body: impl Future<Output = ()>) {
         let mut body = std::pin::pin!(body);
@@ -738,6 +679,9 @@ impl RecorderState {
                 self.damaged.insert(node);
                 self.invariants.forget(node);
             }
+            if let Some(first) = &mut self.first_events {
+                first.entry(event).or_insert(t);
+            }
             if self.awaited.contains(&event) {
                 self.announce(t, event, subject);
             }
@@ -763,17 +707,7 @@ impl RecorderState {
     }
 
     fn run_monitor(&mut self) {
-        let entries = self.history.len();
-        let Some(monitor) = self
-            .monitor
-            .as_mut()
-            .filter(|monitor| monitor.is_due(&self.history))
-        else {
-            return;
-        };
-        let should_continue = (monitor.should_continue)(&self.history[monitor.seen..]);
-        (monitor.seen, monitor.next) = (entries, monitor.next_check(entries));
-        if !should_continue {
+        if (self.monitor.as_mut()).is_some_and(|monitor| !monitor.follow(&self.history)) {
             self.stop();
         }
     }

@@ -1,34 +1,35 @@
-//! Lets a run observe the network in addition to the caller's tap.
+//! Lets a run observe the network and the devices in addition to the caller's tap.
 
 use squall_history::SimTime;
 use squall_machine::{DeviceEvent, HostId, PacketEvent, Tap, Wire};
 use std::sync::Arc;
 
-/// Returns a tap that passes network events to `network`, and then all events to `next`.
-pub(crate) fn tee(network: Arc<dyn Tap>, next: Option<Arc<dyn Tap>>) -> Arc<dyn Tap> {
+/// Returns a tap that passes their events to `own`, and then all events to `next`.
+pub(crate) fn tee(own: Arc<dyn Tap>, next: Option<Arc<dyn Tap>>) -> Arc<dyn Tap> {
     match next {
-        Some(next) => Arc::new(Tee { network, next }),
-        None => network,
+        Some(next) => Arc::new(Tee { own, next }),
+        None => own,
     }
 }
 
 struct Tee {
-    network: Arc<dyn Tap>,
+    own: Arc<dyn Tap>,
     next: Arc<dyn Tap>,
 }
 
 impl Tap for Tee {
     fn wire(&self, wire: Wire<'_>) {
-        self.network.wire(wire);
+        self.own.wire(wire);
         self.next.wire(wire);
     }
 
     fn packet(&self, at: SimTime, from: HostId, to: HostId, event: PacketEvent<'_>) {
-        self.network.packet(at, from, to, event);
+        self.own.packet(at, from, to, event);
         self.next.packet(at, from, to, event);
     }
 
     fn device(&self, at: SimTime, host: HostId, what: DeviceEvent<'_>) {
+        self.own.device(at, host, what);
         self.next.device(at, host, what);
     }
 

@@ -89,6 +89,7 @@ pub(crate) async fn try_losses(
     has_stragglers: bool,
 ) {
     let (context, plan) = (&*interpreter.context, &interpreter.context.plan);
+    context.past().loss_trials = Some(context.now());
     // A rerun that explains the failure of a command has no verdict of its own.
     if !applies(plan) || !driver.has_recovered() || *context.trial() != Trial::default() {
         return;
@@ -102,8 +103,8 @@ pub(crate) async fn try_losses(
     if choice.is_incomplete {
         note(context, SKIPPED_FOR_MEMBERS);
     }
-    // Only the plans of a swarm repeat early faults.
-    if plan.repeats_early_faults() && !is_control {
+    // Only the plans of a swarm repeat early faults. A rerun that cuts them off is there to test all nodes.
+    if plan.repeats_early_faults() && !is_control && plan.cut_off().is_none() {
         choice.losses.truncate(1);
     }
     let assertions = context.recorder.with_assertions(std::mem::take);

@@ -171,7 +171,6 @@ fn programs_are_reaped_however_a_clone_ends() {
                     }
                     exit_clone(7);
                 };
-                assert!(snapshot.fork().is_err());
                 match ending {
                     "exit" => assert_eq!(clone.wait().unwrap().code(), Some(7)),
                     "kill" => assert_eq!(clone.wait().unwrap().signal(), Some(9)),

@@ -3,7 +3,7 @@
 
 use squall_collections::DynSort;
 use squall_history::{ExecutionRecord, Period, Reply, SimTime};
-use squall_run::{Cut, CutKind, Trial};
+use squall_run::{Cut, CutKind};
 use std::{ops::Range, time::Duration};
 
 /// The time by which a change precedes an event, so that the scheduler cannot reorder them.
@@ -160,28 +160,4 @@ pub(super) fn cuts(moment: &Moment<'_>, loses_reply: bool, extra: Duration) -> V
         });
     }
     cuts
-}
-
-/// Returns the period in which to pause for the trials of `execution`. It ends before the first
-/// change, and starts with a known request, so that the run has an event in it.
-pub(super) fn pause_period(
-    execution: &ExecutionRecord,
-    frozen: &[Range<SimTime>],
-) -> Range<SimTime> {
-    let start = |moment: &Moment<'_>| {
-        let faults_end = Some(moment.at.min(moment.spared));
-        Trial {
-            faults_end,
-            ..Trial::default()
-        }
-        .start()
-    };
-    let end = moments(execution, frozen).iter().map(start).min();
-    let end = end.unwrap_or(execution.start);
-    let requests = execution
-        .periods
-        .iter()
-        .flat_map(|period| [period.from, period.last]);
-    let known = requests.chain([execution.start]).filter(|at| *at < end);
-    known.max().unwrap_or(end).max(SimTime(1))..end
 }

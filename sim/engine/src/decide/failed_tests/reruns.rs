@@ -4,7 +4,7 @@ use crate::{
     Error, Systems,
     lab::{
         change::Change,
-        executor::{Job, clones::Checkpoints},
+        executor::Job,
         further_runs,
         series::{Halt, Series},
         simulate,
@@ -53,9 +53,6 @@ impl Job for TrialJob {
 /// The source of the results of trials.
 pub(super) trait TrialRunner {
     fn run(&mut self, trial: &Trial) -> Result<Outcome, Error>;
-
-    /// Notes that the following trials are about the next undecided execution.
-    fn next_execution(&mut self);
 }
 
 /// Simulates each trial, in a clone of the run if possible.
@@ -63,26 +60,12 @@ pub(super) struct Simulator<'l> {
     pub(super) plan: &'l Plan,
     pub(super) change: &'l Change,
     pub(super) systems: &'l Systems,
-    /// This is `None` if the run cannot be cloned.
-    pub(super) checkpoints: Option<Checkpoints<'l>>,
 }
 
 impl TrialRunner for Simulator<'_> {
     fn run(&mut self, trial: &Trial) -> Result<Outcome, Error> {
-        if let Some(checkpoints) = &mut self.checkpoints
-            && let Some(run) = checkpoints.run(trial)
-        {
-            simulate::require_finished(&run)?;
-            return Ok(Outcome::of(run));
-        }
         let job = TrialJob(self.change.with_trial(trial.clone()));
         further_runs::launch(job, self.plan, self.systems)
-    }
-
-    fn next_execution(&mut self) {
-        if let Some(checkpoints) = &mut self.checkpoints {
-            checkpoints.next_execution();
-        }
     }
 }
 

@@ -374,8 +374,6 @@ impl TrialRunner for MadeUp {
             cpu: Duration::ZERO,
         })
     }
-
-    fn next_execution(&mut self) {}
 }
 
 fn rulings(reruns: &mut TrialReruns<'_>, facts: &Facts) -> Result<Vec<Ruling>, Error> {

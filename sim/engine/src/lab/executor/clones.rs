@@ -1,8 +1,11 @@
-//! Runs plans from clones of a simulation whose setup phase has ended.
+//! Runs plans in clones of frozen simulations.
 //!
-//! A *template* is such a simulation, frozen on its own thread. For each run it forks this process
-//! with all programs, and the clone sends back the history. A run that a clone cannot finish, for
-//! whatever reason, starts again from scratch.
+//! A *template* is frozen at the end of its setup phase, and a *checkpoint* in mid-run. Together they
+//! form a [`tree`]. For each run, one of them forks its process with all programs, and the clone sends
+//! back the history. A run that a clone cannot finish, for whatever reason, starts again from scratch.
+//!
+//! Checkpoints change no result, and no count of work. Which of them exist depends on the number of
+//! jobs and on the memory in use.
 //!
 //! The templates of a sweep record their setup phase. A failure can then be saved from a clone, with
 //! the same output and calls as from scratch.
@@ -11,22 +14,23 @@
 //! clones too. The others, and the recheck of the first seed, start from scratch, and so test the
 //! cloning.
 
-mod checkpoint;
 mod child;
 mod parent;
-mod prefix;
+mod protocol;
 mod template;
-mod trials;
+mod tree;
 
 pub(crate) use parent::{Cloned, within};
-pub(crate) use trials::Checkpoints;
 
-use crate::lab::{budget::note_idle_programs, work};
+use crate::lab::{budget::note_idle_programs, change::Change, work};
 use parent::Failure;
-use prefix::SharedPrefix;
+use serde::{Deserialize, Serialize};
 use squall_history::SimTime;
-use squall_run::{Branch, Pack, setup_key};
+use squall_machine::platform;
+use squall_run::{ContinueFn, Course, Pack, Past, setup_key};
+use squall_scenario::{Plan, probe::Stop};
 use std::{
+    collections::VecDeque,
     sync::{
         Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError,
         atomic::{AtomicBool, Ordering::Relaxed},
@@ -34,13 +38,16 @@ use std::{
     time::Duration,
 };
 use template::Template;
+use tree::{Trace, Tree, next_parting};
 
-/// The number of idle templates that are kept when another one boots.
-const SPARE_TEMPLATES: usize = 1;
+/// The most frozen simulations that are kept, however small they are.
+const FROZEN_MAX: usize = 24;
 
-/// The number that are kept for a plan with `cluster.cpus` or a warm-up, so that seeds can alternate
-/// among five setups without repeating one.
-const SPARE_VARIED_TEMPLATES: usize = 4;
+/// The bytes for each run in progress, including the frozen simulations, unless runs have a limit.
+const DEFAULT_MEMORY: u64 = 2 << 30;
+
+/// The number of recent runs with which a new one is compared.
+const TRACES_MAX: usize = 64;
 
 /// A template serves one run at a time. Parallel runs queue for it until their total cost is this
 /// many times that of all boots, and only then boot another.
@@ -50,41 +57,111 @@ const RUNS_TO_BOOTS: u32 = 4;
 const FAILURES_MAX: u32 = 3;
 
 /// The data that a clone records besides its history.
-#[derive(Clone, Copy)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(crate) enum Record {
     Nothing,
     /// Its output, calls, stacks and lost operations, and the messages in the `window`.
     All {
         window: Option<(SimTime, SimTime)>,
     },
+    /// The measurements of a probe with this rule, in place of the history.
+    Probe(Stop),
 }
 
-/// The templates of one [`Systems`](crate::Systems). Dropping them ends their programs.
+/// A run for a clone.
+pub(crate) struct Request<'r> {
+    pub(crate) plan: &'r Plan,
+    pub(crate) change: &'r Change,
+    pub(crate) should_continue: Option<ContinueFn>,
+    /// See [`squall_run::Branch::by_phases`].
+    pub(crate) by_phases: bool,
+    pub(crate) record: Record,
+    /// The work after which the run is parked.
+    pub(crate) park_after: Option<u64>,
+}
+
+impl<'r> Request<'r> {
+    /// Describes a run to its end that records only its history.
+    pub(crate) fn new(plan: &'r Plan, change: &'r Change) -> Request<'r> {
+        Request {
+            plan,
+            change,
+            should_continue: None,
+            by_phases: false,
+            record: Record::Nothing,
+            park_after: None,
+        }
+    }
+}
+
+/// The reason why no clone has finished a run.
+pub(crate) enum NotCloned {
+    /// The caller must run the plan from scratch.
+    Impossible,
+    /// The run has paused after this work. The same request continues it, if its checkpoint still exists.
+    Parked(u64),
+}
+
+/// The frozen simulations of one [`Systems`](crate::Systems). Dropping them ends their programs.
 #[derive(Default)]
 pub(crate) struct Clones {
     pool: Mutex<Pool>,
     returned: Condvar,
-    pub(crate) prefix: SharedPrefix,
     why_disabled: OnceLock<String>,
     records_setups: AtomicBool,
     pub(crate) on_disabled: OnceLock<fn(&str)>,
 }
 
-struct IdleTemplate {
-    key: String,
-    template: Template,
-}
-
 #[derive(Default)]
 struct Pool {
-    /// The templates that are not in use. The most recently used is last.
-    idle: Vec<IdleTemplate>,
+    /// The trees that are not in use.
+    idle: Vec<Tree>,
+    /// The latest runs, the oldest first.
+    traces: VecDeque<Arc<Trace>>,
+    /// The number of runs so far.
+    runs: u64,
+    /// The most bytes that the programs of a run have used, and the limit on those of all.
+    run_memory: u64,
+    memory_limit: Option<u64>,
     /// The keys of the templates that are booting or in use.
     busy: Vec<String>,
     booting: usize,
     boot_time: Duration,
     run_time: Duration,
     failures: u32,
+}
+
+impl Pool {
+    /// Ends idle simulations, the stalest first, until another one and its clone fit. Returns whether
+    /// they do.
+    fn make_room(&mut self) -> bool {
+        let limit = self
+            .memory_limit
+            .unwrap_or(DEFAULT_MEMORY * self.busy.len().max(1) as u64);
+        let room = limit.saturating_sub(2 * self.run_memory);
+        while self.idle.iter().map(Tree::size).sum::<usize>() >= FROZEN_MAX || uses_more_than(room)
+        {
+            let trees = self.idle.iter().enumerate();
+            let Some((index, _)) = trees.min_by_key(|(_, tree)| tree.stalest()) else {
+                return false;
+            };
+            if !self.idle[index].prune() {
+                self.idle.remove(index);
+            }
+        }
+        true
+    }
+}
+
+/// Returns whether this process and its descendants together use more than this memory.
+fn uses_more_than(bytes: u64) -> bool {
+    let platform = platform::current();
+    let mut all = platform.descendants(std::process::id());
+    all.push(std::process::id());
+    let sum =
+        |measure: &dyn Fn(u32) -> Option<u64>| all.iter().copied().filter_map(measure).sum::<u64>();
+    sum(&|pid| platform.resident_bytes(pid)) > bytes
+        && sum(&|pid| platform.proportional_bytes(pid)) > bytes
 }
 
 impl Clones {
@@ -100,6 +177,11 @@ impl Clones {
     /// Makes templates record their setup phase. Call it before the first one boots.
     pub(super) fn record_setups(&self) {
         self.records_setups.store(true, Relaxed);
+    }
+
+    /// Sets the limit on the memory of each run, which includes the frozen simulations.
+    pub(super) fn limit_memory(&self, bytes: Option<u64>) {
+        self.pool().memory_limit = bytes;
     }
 
     /// Returns whether clones support [`Record::All`].
@@ -121,68 +203,92 @@ impl Clones {
         }
     }
 
-    /// Runs `branch` in a clone. Returns `None` if the caller must run the plan from scratch.
-    pub(crate) fn run(
+    /// Returns the course of a run, unless it can share nothing with others after its setup phase.
+    pub(crate) fn course(
         &self,
-        branch: Branch,
-        record: Record,
-        pack: &Arc<dyn Pack>,
-    ) -> Option<Cloned> {
-        if branch.overrides.reseed.is_none() {
-            self.prefix.clear();
-        }
-        let key = setup_key(&branch.plan).filter(|_| self.is_enabled())?;
-        if !pack.may_share_process() {
-            self.disable("the clients run inside Squall's process");
-            return None;
-        }
-        let spare = if branch.plan.cpus().is_some() || branch.plan.planned_warm_up().is_some() {
-            SPARE_VARIED_TEMPLATES
-        } else {
-            SPARE_TEMPLATES
-        };
-        let idle = self.acquire(&key, spare);
-        let mut template = match idle.map(|template| template.reach(&branch.plan)) {
-            Some(Some(template)) => Ok(template),
-            unfit => {
-                self.pool().booting += usize::from(unfit.is_some());
-                self.boot(&branch, pack)
-            }
-        };
-        let (result, took) = timed(|| match &mut template {
-            Ok(template) => template.run(branch, record),
-            Err(failure) => Err(failure.clone()),
-        });
-        let mut pool = self.pool();
-        pool.run_time += took;
-        pool.failures = match &result {
-            Err(Failure::Unfinished) => pool.failures + 1,
-            _ => 0,
-        };
-        if let Err(Failure::Impossible(reason)) = &result {
-            self.disable(reason);
-        } else if pool.failures >= FAILURES_MAX {
-            self.disable("several clones in a row did not finish their runs");
-        }
-        if let Some(index) = pool.busy.iter().position(|other| *other == key) {
-            pool.busy.remove(index);
-        }
-        pool.idle
-            .extend(template.map(|template| IdleTemplate { key, template }));
-        if !self.is_enabled() {
-            pool.idle.clear();
-        }
-        note_idle_programs();
-        self.returned.notify_all();
-        let cloned = result.ok()?;
-        work::charge_clone(cloned.work);
-        Some(cloned)
+        plan: &Plan,
+        change: &Change,
+        pack: &dyn Pack,
+    ) -> Option<Arc<Course>> {
+        let can_branch = pack.runs_binaries() && pack.may_share_process() && self.is_enabled();
+        (can_branch && plan.errors_to_measure().is_none())
+            .then(|| Arc::new(Course::of(&change.branch(plan))))
     }
 
-    /// Takes a template with this key, or returns `None` if the caller must [`boot`](Self::boot) one.
-    /// In that case, only `spare` idle templates are kept.
-    fn acquire(&self, key: &str, spare: usize) -> Option<Template> {
-        let find = |pool: &Pool| pool.idle.iter().rposition(|idle| idle.key == key);
+    /// Notes a finished run, so that later ones leave checkpoints where they part from it.
+    pub(crate) fn remember(&self, course: Arc<Course>, past: Past) {
+        let traces = &mut self.pool().traces;
+        if traces.len() == TRACES_MAX {
+            traces.pop_front();
+        }
+        traces.push_back(Arc::new(Trace { course, past }));
+    }
+
+    /// Makes a run in a clone.
+    pub(crate) fn run(
+        &self,
+        mut request: Request<'_>,
+        pack: &Arc<dyn Pack>,
+    ) -> Result<Cloned, NotCloned> {
+        let plan = request.plan;
+        let is_probe = matches!(request.record, Record::Probe(_));
+        let own_course = self
+            .course(plan, request.change, &**pack)
+            .filter(|_| !is_probe);
+        let mut earlier = Vec::from_iter(self.pool().traces.iter().cloned());
+        // A repetition may be a check of determinism, and a recording needs the whole run.
+        let course = own_course.as_ref().filter(|course| {
+            matches!(request.record, Record::Nothing)
+                && earlier.iter().all(|trace| trace.course != **course)
+        });
+        let parts_late =
+            course.is_some_and(|course| next_parting(&earlier, course, SimTime(0)).is_some());
+        let key =
+            setup_key(plan).or_else(|| Some(course.filter(|_| parts_late)?.frame().to_string()));
+        let mut key = key
+            .filter(|_| self.is_enabled())
+            .ok_or(NotCloned::Impossible)?;
+        if is_probe {
+            key += &format!(" probe {}", plan.infers_leader());
+        }
+        if !pack.may_share_process() {
+            self.disable("the clients run inside Squall's process");
+            return Err(NotCloned::Impossible);
+        }
+        let mut tree = self.acquire(&key, plan, pack, is_probe);
+        if parts_late && !self.make_room(tree.as_mut().ok()) {
+            earlier.clear();
+        }
+        let serial = self.pool().runs;
+        let (result, took) = timed(|| match &mut tree {
+            Ok(tree) => tree.run(&mut request, course, &earlier, &**pack, serial),
+            Err(failure) => Err(failure.clone()),
+        });
+        self.release(&key, tree.ok(), result.as_ref(), took);
+        let mut cloned = result.map_err(|failure| match failure {
+            Failure::Parked(work) => NotCloned::Parked(work),
+            Failure::Setup | Failure::Unfinished | Failure::CutOff | Failure::Impossible(_) => {
+                NotCloned::Impossible
+            }
+        })?;
+        // The many trials of one execution are charged as if they had their checkpoint.
+        let shared = cloned.past.work_before(request.change.trial.start());
+        work::charge_run(cloned.work.rest - shared);
+        if let Some(course) = own_course {
+            self.remember(course, std::mem::take(&mut cloned.past));
+        }
+        Ok(cloned)
+    }
+
+    /// Takes a tree with this key that can serve `plan`, or else boots one.
+    fn acquire(
+        &self,
+        key: &str,
+        plan: &Plan,
+        pack: &Arc<dyn Pack>,
+        is_probe: bool,
+    ) -> Result<Tree, Failure> {
+        let find = |pool: &Pool| pool.idle.iter().rposition(|tree| tree.key == key);
         let must_wait = |pool: &mut Pool| {
             find(pool).is_none()
                 && pool.busy.iter().any(|other| other == key)
@@ -191,24 +297,75 @@ impl Clones {
         let pool = self.returned.wait_while(self.pool(), must_wait);
         let mut pool = pool.unwrap_or_else(PoisonError::into_inner);
         pool.busy.push(key.to_string());
+        pool.runs += 1;
         if let Some(index) = find(&pool) {
-            return Some(pool.idle.remove(index).template);
+            let mut tree = pool.idle.remove(index);
+            drop(pool);
+            if tree.template.reach(plan) {
+                return Ok(tree);
+            }
+            drop(tree);
+            pool = self.pool();
         }
         pool.booting += 1;
-        let excess = pool.idle.len().saturating_sub(spare);
-        pool.idle.drain(..excess);
-        None
-    }
-
-    fn boot(&self, branch: &Branch, pack: &Arc<dyn Pack>) -> Result<Template, Failure> {
+        pool.make_room();
+        drop(pool);
         let (template, took) = timed(|| match self.why_disabled() {
             Some(reason) => Err(Failure::Impossible(reason.to_string())),
-            None => Template::boot(branch.plan.clone(), pack.clone(), self.can_record()),
+            None => Template::boot(plan.clone(), pack.clone(), self.can_record(), is_probe),
         });
         let mut pool = self.pool();
         pool.booting -= 1;
         pool.boot_time += took;
-        template
+        Ok(Tree::new(key.to_string(), template?))
+    }
+
+    /// Makes room for a checkpoint in `tree`, and returns whether there is some.
+    fn make_room(&self, tree: Option<&mut Tree>) -> bool {
+        let Some(tree) = tree else { return false };
+        while tree.size() > FROZEN_MAX / 2 {
+            tree.prune();
+        }
+        loop {
+            if self.pool().make_room() {
+                return true;
+            } else if !tree.prune() {
+                return false;
+            }
+        }
+    }
+
+    /// Returns the tree of a run that has ended with `result`.
+    fn release(
+        &self,
+        key: &str,
+        tree: Option<Tree>,
+        result: Result<&Cloned, &Failure>,
+        took: Duration,
+    ) {
+        let mut pool = self.pool();
+        pool.run_time += took;
+        pool.run_memory = pool
+            .run_memory
+            .max(result.map_or(0, |cloned| cloned.memory));
+        pool.failures = match result {
+            Err(Failure::Unfinished) => pool.failures + 1,
+            _ => 0,
+        };
+        if let Err(Failure::Impossible(reason)) = result {
+            self.disable(reason);
+        } else if pool.failures >= FAILURES_MAX {
+            self.disable("several clones in a row did not finish their runs");
+        }
+        if let Some(index) = pool.busy.iter().position(|other| other == key) {
+            pool.busy.remove(index);
+        }
+        pool.idle.extend(tree);
+        if !self.is_enabled() {
+            pool.idle.clear();
+        }
+        note_idle_programs();
+        self.returned.notify_all();
     }
 
     fn pool(&self) -> MutexGuard<'_, Pool> {

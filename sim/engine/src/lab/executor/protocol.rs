@@ -51,6 +51,8 @@ pub(super) struct Terms {
     pub(super) is_contained: bool,
     /// The wall-clock time after which the worker is killed.
     pub(super) time_limit: Option<Duration>,
+    /// The bytes that the worker and its programs may use.
+    pub(super) memory_limit: Option<u64>,
     /// See [`squall_run::set_livelock_share`].
     pub(super) livelock_share: Option<u64>,
 }

@@ -71,6 +71,7 @@ fn respond<T: Task>(json: &str, systems: &Systems) -> Result<String, Error> {
     stop::begin_task();
     squall_run::set_livelock_share(terms.livelock_share);
     let clones = systems.clones();
+    clones.limit_memory(terms.memory_limit);
     if terms.records_setups {
         clones.record_setups();
     }

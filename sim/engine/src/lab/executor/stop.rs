@@ -63,11 +63,7 @@ pub(super) fn request(limit: &Exceeded) -> bool {
 
 /// Calls `run`, whose simulation stops on request. Also returns the limit that was exceeded meanwhile.
 pub(crate) fn accepting<T>(run: impl FnOnce() -> T) -> (T, Option<Exceeded>) {
-    squall_run::stop_runs_when(|| {
-        IS_ACCEPTING.load(Relaxed) && (IS_REQUESTED.load(Relaxed) || has_input())
-    });
-    IS_REQUESTED.store(false, Relaxed);
-    IS_ACCEPTING.store(true, Relaxed);
+    inherit(true);
     IS_AWAITED.store(true, Relaxed);
     let result = run();
     ignore_requests();
@@ -76,6 +72,19 @@ pub(crate) fn accepting<T>(run: impl FnOnce() -> T) -> (T, Option<Exceeded>) {
         request(&limit);
     }
     (result, slot().take())
+}
+
+pub(super) fn is_accepting() -> bool {
+    IS_ACCEPTING.load(Relaxed)
+}
+
+/// Sets whether a request stops the next run, as a clone of an earlier run's checkpoint must.
+pub(super) fn inherit(is_accepting: bool) {
+    squall_run::stop_runs_when(|| {
+        IS_ACCEPTING.load(Relaxed) && (IS_REQUESTED.load(Relaxed) || has_input())
+    });
+    IS_REQUESTED.store(false, Relaxed);
+    IS_ACCEPTING.store(is_accepting, Relaxed);
 }
 
 /// Lets the further runs of [`accepting`] continue to their end, or until they are killed.

@@ -230,7 +230,7 @@ impl Worker {
         let mut stderr = String::from_utf8_lossy(tail).into_owned();
         stderr.extend((runs > 0).then(|| format!("(it was run {} of that process)", runs + 1)));
         let reason = format!("its process {ending}: {}", stderr.trim());
-        work::charge_run(0, 0);
+        work::charge_run(0);
         Some(Err(meter.crashed(reason)))
     }
 

@@ -8,6 +8,7 @@
 //!
 //! A budget in seconds depends on speed anyway, so such a sweep records each result as it arrives.
 
+mod parking;
 mod reruns;
 mod resume;
 mod step;
@@ -35,6 +36,7 @@ use crate::{
     guard::regression,
     plural::plural,
 };
+use parking::Parking;
 use reruns::{Batch, RerunDone, RerunStep};
 use squall_report::{RunResult, TestResult};
 use std::{collections::BTreeSet, fs, ops::Range, path::Path};
@@ -130,6 +132,7 @@ struct State {
     indexes: Range<usize>,
     /// The runs that have, with their indexes.
     queue: Queue<(usize, Arrived)>,
+    parking: Parking,
     /// True once the schedule's last run has been recorded.
     is_at_end: bool,
 }
@@ -186,6 +189,7 @@ impl Runner<'_> {
             granted: vec![],
             indexes: 0..total,
             queue: Queue::default(),
+            parking: Parking::default(),
             is_at_end: false,
         };
         let next = |state: &mut State| {
@@ -256,15 +260,23 @@ impl Runner<'_> {
             let Some((ticket, (index, arrived))) = state.queue.take(skips) else {
                 break;
             };
-            if self.is_ordered() && !self.admits(&mut state.execution, index) {
+            let was_parked = state.parking.continued == Some(index);
+            if self.is_ordered() && !was_parked && !self.admits(&mut state.execution, index) {
                 self.discard(&mut state.execution.log, arrived)?;
             } else if let Some(step) = self.record(state, index, arrived)? {
                 state.queue.rejoin(ticket);
                 return Ok(Some(Work::Run(ticket, index, step)));
+            } else if was_parked {
+                state.parking.continued = None;
             }
         }
-        if let Some(run) = self.next_run(state)? {
+        if let Some(run) = self
+            .next_run(state)?
+            .or_else(|| state.continue_parked_run())
+        {
             return Ok(Some(run));
+        } else if state.has_parked_runs() {
+            return Ok(None);
         }
         let has_stopped = state.execution.stop.is_some();
         let has_all_records = if self.is_ordered() {
@@ -379,7 +391,10 @@ impl Runner<'_> {
             state.execution.stop = limit;
             if limit.is_none() {
                 state.indexes.next();
-                let step = Step::Start(state.execution.log.seed_for(run));
+                // Feedback needs the results in order.
+                let may_park = run.is_ordinary() && run.candidates().is_none();
+                let park_after = self.settings.parking_share().filter(|_| may_park);
+                let step = Step::Start(state.execution.log.seed_for(run), park_after);
                 return Ok(Some(Work::Run(state.queue.join(), index, step)));
             }
         }
@@ -530,6 +545,7 @@ impl Runner<'_> {
                 state.execution.fail(*error);
                 return Ok(None);
             }
+            Arrived::Paused(paused) => return Ok(self.park(state, index, *paused)),
             Arrived::OutOfTime => {
                 state.execution.stop.get_or_insert(StopReason::TimeBudget);
                 return Ok(None);

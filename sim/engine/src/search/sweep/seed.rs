@@ -19,7 +19,9 @@ use crate::{
         budget::round_cpu_s,
         change::Change,
         executor::{
-            Executor, Task, clones, job_cpu_s,
+            Executor, Task,
+            clones::{self, NotCloned},
+            job_cpu_s,
             stop::{self, Exceeded},
         },
         experiment::attempt_result,
@@ -94,6 +96,31 @@ struct Simulated {
     setup_work: Option<u64>,
 }
 
+/// The reason why a clone has not finished its run.
+enum Halted {
+    CutOff,
+    /// It was parked after this work.
+    Parked(u64),
+}
+
+impl Halted {
+    fn into_run(self, plan: &Plan) -> SeedRun {
+        let seed = plan.seed.as_deref().unwrap_or_default();
+        let reason = "the run was cut off".to_string();
+        let mut record = RunResult::without_verdict(&plan.name, seed, RunStatus::TimedOut, reason);
+        record.cpu_s = round_cpu_s(job_cpu_s(0.0));
+        SeedRun {
+            is_cut_off: true,
+            is_unrecorded: true,
+            parked: match self {
+                Halted::CutOff => None,
+                Halted::Parked(work) => Some(work),
+            },
+            ..record.into()
+        }
+    }
+}
+
 /// The request for one run of a sweep.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct SeedTask {
@@ -108,6 +135,8 @@ pub(crate) struct SeedTask {
     pub(super) has_known_failures: bool,
     /// The real time after which a clone is cut off.
     pub(super) clone_limit: Option<Duration>,
+    /// The work after which a clone is parked.
+    pub(super) park_after: Option<u64>,
     /// If true, the run stops at a limit, and its history so far is checked.
     pub(super) stops_at_limits: bool,
     /// The period whose messages a saved run needs, if a clone has shown it.
@@ -136,6 +165,8 @@ pub(crate) struct SeedRun {
     pub(crate) aborted: Option<Aborted>,
     /// True if the run was ended at the cutoff of its request.
     pub(crate) is_cut_off: bool,
+    /// The work after which it was parked, if it was.
+    pub(super) parked: Option<u64>,
     /// True if it has failed, and has taken too much of its sweep's budget to be repeated.
     pub(super) is_costly: bool,
     pub(crate) test: TestFacts,
@@ -164,6 +195,7 @@ impl From<RunResult> for SeedRun {
             notice: None,
             aborted: None,
             is_cut_off: false,
+            parked: None,
             is_costly: false,
             test: TestFacts::default(),
             trace: None,
@@ -194,6 +226,7 @@ impl SeedTask {
             fail_fast: false,
             has_known_failures: false,
             clone_limit: None,
+            park_after: None,
             stops_at_limits: false,
             trace: None,
             concluded: None,
@@ -314,32 +347,46 @@ impl SeedTask {
         }
     }
 
-    /// Runs and checks `plan`, in a clone if possible. Returns `None` if the clone was cut off.
-    fn simulate(&self, plan: &Plan, recording: &Recording, systems: &Systems) -> Option<Simulated> {
+    /// Runs and checks `plan`, in a clone if possible.
+    fn simulate(
+        &self,
+        plan: &Plan,
+        recording: &Recording,
+        systems: &Systems,
+    ) -> Result<Simulated, Halted> {
         let stop_at = self.fail_fast.then(|| StopAt::first_violation(plan));
         let is_unrecorded = self.start == Start::Clone && !self.returns_output;
-        let clone = || match self.start {
-            _ if is_unrecorded => run_in_clone(plan, &Change::default(), stop_at.clone(), systems),
-            Start::RecordedClone => recording.run_in_clone(plan, stop_at.clone(), systems),
-            Start::Clone | Start::Scratch => None,
+        let change = Change::default();
+        let request = clones::Request {
+            park_after: self.park_after,
+            ..clones::Request::new(plan, &change)
         };
-        if let Some(ClonedRun {
-            checked,
-            setup_work,
-            ..
-        }) = clones::within(self.clone_limit, clone)?
-        {
-            return Some(Simulated {
-                result: Ok(checked),
-                is_unrecorded,
-                setup_work: systems.clones().can_record().then_some(setup_work),
-            });
+        let clone = || match self.start {
+            _ if is_unrecorded => run_in_clone(request, stop_at.clone(), systems),
+            Start::RecordedClone => (recording.run_in_clone(plan, stop_at.clone(), systems))
+                .ok_or(NotCloned::Impossible),
+            Start::Clone | Start::Scratch => Err(NotCloned::Impossible),
+        };
+        match clones::within(self.clone_limit, clone).ok_or(Halted::CutOff)? {
+            Ok(ClonedRun {
+                checked,
+                setup_work,
+                ..
+            }) => {
+                return Ok(Simulated {
+                    result: Ok(checked),
+                    is_unrecorded,
+                    setup_work: systems.clones().can_record().then_some(setup_work),
+                });
+            }
+            Err(NotCloned::Parked(work)) => return Err(Halted::Parked(work)),
+            Err(NotCloned::Impossible) => {}
         }
         // Recording is a large part of a test's cost. As with a clone, a failure is repeated for it.
         let is_light = plan.runs_test() && is_unrecorded && self.history.is_none();
         let light = || Recording::default().run_until(plan, stop_at.clone(), systems);
         let light = is_light.then(light).filter(Result::is_ok);
-        Some(Simulated {
+        Ok(Simulated {
             is_unrecorded: light.is_some(),
             result: light.unwrap_or_else(|| recording.run_until(plan, stop_at, systems)),
             setup_work: None,
@@ -459,20 +506,13 @@ impl Task for SeedTask {
         recording.window = self.trace.filter(|_| !matches!(self.save, Save::Nowhere));
         let simulate = || stop::accepting(|| self.simulate(&plan, &recording, systems));
         let ((ran, exceeded), spent) = work::metered(simulate);
-        let Some(Simulated {
+        let Simulated {
             result,
             is_unrecorded,
             setup_work,
-        }) = ran
-        else {
-            let seed = plan.seed.as_deref().unwrap_or_default();
-            let reason = "the run was cut off".to_string();
-            let record = RunResult::without_verdict(&plan.name, seed, RunStatus::TimedOut, reason);
-            return Ok(SeedRun {
-                is_cut_off: true,
-                is_unrecorded: true,
-                ..record.into()
-            });
+        } = match ran {
+            Ok(simulated) => simulated,
+            Err(halted) => return Ok(halted.into_run(&plan)),
         };
         let mut checked = match result {
             Err(Error::Aborted(aborted)) => return Ok(self.aborted(aborted, &plan, &recording)),

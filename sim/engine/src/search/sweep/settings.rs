@@ -140,13 +140,25 @@ impl Settings {
         })
     }
 
+    /// Returns the budget in units, or the work that its time usually allows.
+    fn budget_units(&self) -> Option<u64> {
+        let per_ms = squall_report::WORK_PER_SECOND * self.jobs() as u64 / 1_000;
+        let of_time = self.time_budget_ms.map(|ms| ms.saturating_mul(per_ms));
+        self.work_budget.or(of_time)
+    }
+
     /// Returns the work that one run may take from the budget, if there is a budget.
     pub(super) fn livelock_share(&self) -> Option<u64> {
         const PARTS: u64 = 6;
         const UNITS_MIN: u64 = 500_000;
-        let per_ms = squall_report::WORK_PER_SECOND * self.jobs() as u64 / 1_000;
-        let of_time = self.time_budget_ms.map(|ms| ms.saturating_mul(per_ms));
-        Some((self.work_budget.or(of_time)? / PARTS).max(UNITS_MIN))
+        Some((self.budget_units()? / PARTS).max(UNITS_MIN))
+    }
+
+    /// Returns the work after which a run may be parked, if there is a budget.
+    pub(super) fn parking_share(&self) -> Option<u64> {
+        const PARTS: u64 = 10;
+        const UNITS_MIN: u64 = 20_000;
+        Some((self.budget_units()? / PARTS).max(UNITS_MIN))
     }
 
     /// Returns the time and memory limits for one run.

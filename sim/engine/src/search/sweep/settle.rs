@@ -122,6 +122,7 @@ impl Launcher<'_> {
         let history = is_rechecked.then_some(&*histories.files[0]);
         let mut first = self.execute(&request, history, None, &mut progress.bill)?;
         request.task.saved_enough.clear();
+        request.task.park_after = None;
         request.task.trace = first.trace;
         request.task.concluded = first.concluded.take();
         if !must_boot && first.setup_work >= Some(COSTLY_SETUP) {

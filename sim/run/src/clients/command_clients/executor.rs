@@ -279,6 +279,8 @@ impl Executor {
             return false;
         }
         state.ended.push(attempt.start);
+        let end = (attempt.op, self.context.now());
+        self.context.past().executions.push(end);
         match self.context.trial().stop {
             None => false,
             Some(Stop::After(op)) => op == attempt.op,
@@ -427,7 +429,8 @@ impl Executor {
             .into_iter())
         .chain(faults.first().copied())
         .chain(trial.cuts.iter().map(|it| it.from))
-        .chain(trial.freeze.map(|it| it.at));
+        .chain(trial.freeze.map(|it| it.at))
+        .filter(|at| *at <= self.context.now());
         ExecutionRecord {
             op: attempt.op,
             client: attempt.client,

@@ -67,7 +67,9 @@ impl Faults<'_> {
     ) {
         let context = &self.interpreter.context;
         let duration = context.trial().control.fit(Pause::Hold, duration);
-        let until = (context.now() + duration).min(context.faults_end());
+        let planned_end = context.now() + duration;
+        context.past().note_end_compared(context.now(), planned_end);
+        let until = planned_end.min(context.faults_end());
         self.interpreter
             .quorum
             .disturb(fault, None, context.now()..until);

@@ -76,6 +76,16 @@ impl<'r> Steps<'r> {
         }
     }
 
+    /// Replaces the steps with those of the run's new plan, which begin with the same ones.
+    pub(super) fn adopt(&mut self, context: &'r RunContext) {
+        Steps {
+            all: self.all,
+            faults: self.faults,
+            ended: self.ended,
+            ..
+        } = Steps::new(context);
+    }
+
     pub(super) fn exist(&self) -> bool {
         !self.all.is_empty()
     }
@@ -154,6 +164,7 @@ impl Faults<'_> {
 
     fn begin_step(&mut self, step: &Step) {
         let context = &self.interpreter.context;
+        context.past().steps.push(context.now());
         let Some(StepWait { event, .. }) = step.wait else {
             return self.delay_step(step);
         };
@@ -194,7 +205,8 @@ impl Faults<'_> {
         self.calls.hold_at(None);
         self.steps.subject = subject;
         if let Some(name) = &step.bind {
-            self.bind(name, Vec::from_iter(subject));
+            let hosts = self.announce_name(name, Vec::from_iter(subject));
+            self.bound.extend(hosts.map(|hosts| (name.clone(), hosts)));
         }
         self.delay_step(step);
     }
@@ -233,6 +245,7 @@ impl Faults<'_> {
 
     fn finish_steps(&mut self) {
         let context = &self.interpreter.context;
+        context.past().close(context.now());
         if !self.steps.has_timed_out
             && context
                 .plan

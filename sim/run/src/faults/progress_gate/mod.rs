@@ -30,7 +30,7 @@ use evidence::Evidence;
 use squall_history::{EntryKind, Event, EventKind, SimTime};
 use squall_judge::{FAULTS_ABANDONED, FAULTS_HELD};
 use squall_scenario::{
-    Heal, PlannedFault, PlannedStart, Sticky,
+    Heal, Plan, PlannedFault, PlannedStart, Sticky,
     faults::{self, Family},
 };
 use std::{collections::BTreeSet, time::Duration};
@@ -80,6 +80,14 @@ fn family(fault: &PlannedFault) -> Option<Family> {
     faults::find(fault.fault.kind()).map(|kind| kind.family)
 }
 
+/// Returns the ids of the plan's administrative steps, for which the service may wait.
+pub(crate) fn awaited_steps(plan: &Plan) -> BTreeSet<String> {
+    let faults = plan.planned_faults().iter();
+    let steps =
+        faults.filter(|fault| matches!(family(fault), Some(Family::Admin | Family::Membership)));
+    steps.map(|fault| fault.id.clone()).collect()
+}
+
 impl<'r> ProgressGate<'r> {
     pub(crate) fn new(interpreter: &'r Interpreter) -> ProgressGate<'r> {
         let plan = &interpreter.context.plan;
@@ -90,15 +98,11 @@ impl<'r> ProgressGate<'r> {
         // A replica may reject all writes by design.
         let is_pinned =
             plan.nodes() > 1 && matches!(plan.client_options.sticky, Some(Sticky::To(_)));
-        let steps = plan
-            .planned_faults()
-            .iter()
-            .filter(|fault| matches!(family(fault), Some(Family::Admin | Family::Membership)));
         ProgressGate {
             interpreter,
             evidence: Evidence::new(counts_reads, plan.nodes() > 1, plan.slowest_failover()),
             is_enabled: !has_script && !is_pinned,
-            steps: steps.map(|fault| fault.id.clone()).collect(),
+            steps: awaited_steps(plan),
             slowest: Duration::ZERO,
             suspension: None,
             has_skipped: false,

@@ -39,7 +39,7 @@ pub(in crate::phases) struct Livelock {
     excess: Kinds,
     allowances: Kinds,
     /// True while the run waits for the service to recover.
-    is_waiting: bool,
+    pub(super) is_waiting: bool,
     /// All work of the run while the allowance was spent.
     overrun: u64,
 }

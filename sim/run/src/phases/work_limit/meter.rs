@@ -34,21 +34,32 @@ pub(super) struct Meter {
     stalled: Excess,
     /// The work since the setup phase.
     whole: Excess,
+    factor: f64,
+    /// True once `whole` has needed the part of its limit that the plan's duration adds.
+    pub(super) depends_on_duration: bool,
 }
 
 impl Meter {
     /// `duration` is that of the plan, and `factor` scales the limits at which the run ends.
     pub(super) fn new(nodes: u32, duration: Duration, factor: f64) -> Meter {
-        let up_to = |limit: f64| Excess {
+        let excess = || Excess {
             amount: 0.0,
             per_second: IDLE_WORK_PER_SECOND * f64::from(nodes),
-            limit: limit * factor,
+            limit: STALLED_WORK_MAX * factor,
         };
-        Meter {
-            stalled: up_to(STALLED_WORK_MAX),
-            whole: up_to(STALLED_WORK_MAX + SERVING_WORK_PER_SECOND * duration.as_secs_f64()),
+        let mut meter = Meter {
+            stalled: excess(),
+            whole: excess(),
+            factor,
             ..Meter::default()
-        }
+        };
+        meter.set_duration(duration);
+        meter
+    }
+
+    pub(super) fn set_duration(&mut self, duration: Duration) {
+        let serving = SERVING_WORK_PER_SECOND * duration.as_secs_f64();
+        self.whole.limit = (STALLED_WORK_MAX + serving) * self.factor;
     }
 
     /// `has_served` is true if an operation has succeeded since the last call.
@@ -58,7 +69,9 @@ impl Meter {
         // The first report includes the setup phase.
         if before.total > 0 && self.whole.add(work.total - before.total, seconds) {
             return State::Exhausted;
-        } else if has_served || before.total == 0 {
+        }
+        self.depends_on_duration |= self.whole.amount > self.stalled.limit;
+        if has_served || before.total == 0 {
             self.stalled.amount = 0.0;
         } else if self.stalled.add(work.total - before.total, seconds) {
             return State::Exhausted;

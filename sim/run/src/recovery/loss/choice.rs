@@ -1,7 +1,7 @@
 //! Chooses the nodes that each trial cuts off.
 
 use super::evidence::{exposures, last_writer};
-use crate::faults::interpreter::Interpreter;
+use crate::{faults::interpreter::Interpreter, recovery::doubts::is_lapsing};
 use squall_collections::DynSort;
 use squall_history::{Loss, LossRun, NodeId, stream};
 use squall_scenario::RoleTolerance;
@@ -23,7 +23,7 @@ struct Peers {
     leader: Option<NodeId>,
     /// Those that a cluster must not count on, such as a node with a damaged disk.
     absent: Vec<NodeId>,
-    /// The others, starting with the one that the faults hit hardest.
+    /// The others, starting with those in doubt, and then with the one that the faults hit hardest.
     followers: Vec<NodeId>,
     /// These nodes without a leader, if they claim to survive the loss of half or more of them.
     /// A minority's loss would not show that a tier has stopped using one of its nodes.
@@ -165,7 +165,7 @@ pub(super) fn choose(interpreter: &Interpreter, run_commands: bool) -> Choice {
         let others = all.iter().copied().filter(|id| Some(*id) != leader);
         let (absent, mut followers): (Vec<_>, Vec<_>) = others.partition(is_absent);
         rng.shuffle(&mut followers);
-        followers.sort_by_cached_key(|id| Reverse(exposure(id)));
+        followers.sort_by_cached_key(|id| Reverse((is_lapsing(context, *id), exposure(id))));
         let RoleTolerance { role, tolerance } = plan.tolerance_of(all[0], plan.nodes());
         let initial = role.map_or(plan.nodes() as usize, |it| it.len());
         let spare = tolerance.of(all.len()).min(most_lost(all.len(), initial));

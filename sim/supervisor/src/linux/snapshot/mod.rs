@@ -9,8 +9,11 @@
 //!   memfds, and shared anonymous memory is moved to memfds once. The template restores their
 //!   contents before each clone. This costs time for data but not for holes, and all mappings stay
 //!   valid.
-//! * **All programs of a clone are children of the template,** in process groups that it knows. It
-//!   reaps them and collects their CPU time however the clone ends. `PR_SET_PDEATHSIG` and
+//! * **A clone can become a template itself.** Its frozen programs touch no shared memory, and it
+//!   restores its own contents before each fork. Any number of templates can therefore coexist, as
+//!   long as only one of their clones runs.
+//! * **All programs of a clone are children of one of its templates,** which reaps them and
+//!   collects their CPU time however the clone ends. `PR_SET_PDEATHSIG` and
 //!   `PTRACE_O_EXITKILL` end everything if the template dies. `PR_SET_PTRACER` lets a clone trace
 //!   its siblings under Yama.
 //! * **No run can see whether Linux has merged two mappings,** which it does less often after a
@@ -79,10 +82,10 @@ pub struct Snapshot {
     backups: Vec<Backup>,
     /// The result of preparing the processes, which the first fork does.
     prepared: Option<Result<(), String>>,
-    /// Shared with the clone that runs, if there is one.
+    /// Shared with each clone that exists.
     permit: Arc<()>,
-    /// True if the programs continue when this is dropped.
-    is_temporary: bool,
+    /// The role in which the programs continue when this is dropped, if they do.
+    resumes_as: Option<Role>,
 }
 
 /// The side of a [`Snapshot::fork`] on which the caller continues.
@@ -100,7 +103,7 @@ impl Snapshot {
     /// # Errors
     /// If they cannot be cloned. The simulation is then unchanged, and can continue.
     pub fn take() -> io::Result<Snapshot> {
-        if ROLE.get() != Role::Ordinary {
+        if ROLE.get() == Role::Template {
             return Err(io::Error::other(
                 "a snapshot of this simulation has already been taken",
             ));
@@ -113,7 +116,7 @@ impl Snapshot {
             backups: Vec::new(),
             prepared: None,
             permit: Arc::default(),
-            is_temporary: false,
+            resumes_as: None,
         };
         programs::visit::<_, io::Result<()>>(|kernel| snapshot.add(kernel))
             .map_err(failed("save a program"))?;
@@ -131,8 +134,9 @@ impl Snapshot {
     /// Like [`take`](Self::take), but the programs continue when the snapshot is dropped. If that
     /// fails, they stay frozen, and so the next snapshot fails.
     pub fn take_temporarily() -> io::Result<Snapshot> {
+        let role = ROLE.get();
         let mut snapshot = Snapshot::take()?;
-        snapshot.is_temporary = true;
+        snapshot.resumes_as = Some(role);
         Ok(snapshot)
     }
 
@@ -169,15 +173,13 @@ impl Snapshot {
     /// code 71. A clone is killed when the calling thread exits.
     ///
     /// The clone inherits the locks that other threads hold, such as that of standard output, and
-    /// must not wait for them.
+    /// must not wait for them. All other clones must have ended, or have a snapshot of their own.
     ///
     /// # Errors
-    /// If the previous [`RunningClone`] still exists, or this computer cannot create the processes.
+    /// If this computer cannot create the processes.
     pub fn fork(&mut self) -> io::Result<Forked> {
-        if ROLE.get() != Role::Template || self.has_clone() {
-            return Err(io::Error::other(
-                "only the template can create clones, one at a time",
-            ));
+        if ROLE.get() != Role::Template {
+            return Err(io::Error::other("only the template can create clones"));
         }
         self.reset()
             .map_err(failed("prepare the programs for cloning"))?;
@@ -194,6 +196,26 @@ impl Snapshot {
             Ok(()) => Ok(Forked::Clone),
             Err(_) => exit_clone(TAKEOVER_FAILED),
         }
+    }
+
+    /// Reaps what has exited among `clones`, which must be all of them, and among the programs of
+    /// all later generations. Call it often while any of them runs.
+    pub fn reap(&self, clones: &mut [RunningClone]) {
+        // An event of a frozen program is left for its tracer.
+        let is_frozen = |pid: &_| {
+            self.processes
+                .iter()
+                .any(|process| process.has_thread(*pid))
+        };
+        while let Some(pid) = fork::peek_child().filter(|pid| !is_frozen(pid)) {
+            let Ok(Some((_, status))) = fork::reap_child(pid.as_raw(), libc::WNOHANG) else {
+                break;
+            };
+            for clone in &mut *clones {
+                clone.note_exit(pid, status);
+            }
+        }
+        clones.iter_mut().for_each(RunningClone::reap_programs);
     }
 
     fn has_clone(&self) -> bool {
@@ -221,11 +243,11 @@ impl Snapshot {
             .try_for_each(|it| self.add_moved_memory(it))
     }
 
-    fn resume(&mut self) -> io::Result<()> {
+    fn resume(&mut self, role: Role) -> io::Result<()> {
         self.reset()?;
         tracee::reclaim_core();
         self.processes.iter().try_for_each(SavedProcess::resume)?;
-        ROLE.set(Role::Ordinary);
+        ROLE.set(role);
         Ok(())
     }
 
@@ -254,8 +276,8 @@ impl Drop for Snapshot {
         if self.has_clone() || ROLE.get() != Role::Template {
             return;
         }
-        if self.is_temporary {
-            _ = self.resume();
+        if let Some(role) = self.resumes_as {
+            _ = self.resume(role);
         } else if self.prepared.is_some() {
             // When the template's programs end, their mappings are compared with its disks.
             _ = self.reset();

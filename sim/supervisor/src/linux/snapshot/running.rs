@@ -81,13 +81,24 @@ impl RunningClone {
             // The thread's tick timer interrupts this wait.
             let reaped = reap_child(self.pid.as_raw(), 0).transpose();
             self.status = reaped.map(|result| result.map(|(_, status)| status));
-            self.copies.retain(|group| group.reap_exited(|_, _| {}));
-            self.own_group.reap_exited(|pid, status| {
-                if pid == self.pid {
-                    self.status = Some(Ok(status));
-                }
-            });
+            self.reap_programs();
         }
+    }
+
+    /// Notes that the child `pid`, which may be this clone, was reaped with this wait status.
+    pub(super) fn note_exit(&mut self, pid: Pid, status: i32) {
+        if pid == self.pid {
+            self.status = Some(Ok(status));
+        }
+    }
+
+    pub(super) fn reap_programs(&mut self) {
+        self.copies.retain(|group| group.reap_exited(|_, _| {}));
+        self.own_group.reap_exited(|pid, status| {
+            if pid == self.pid {
+                self.status = Some(Ok(status));
+            }
+        });
     }
 }
 

@@ -2,7 +2,11 @@
 
 use nix::{
     errno::Errno,
-    sys::{prctl::set_pdeathsig, signal::Signal},
+    sys::{
+        prctl::set_pdeathsig,
+        signal::Signal,
+        wait::{Id, WaitPidFlag, waitid},
+    },
     unistd::{Pid, getpid, getppid, setsid},
 };
 use std::cell::Cell;
@@ -45,6 +49,15 @@ pub(crate) fn fork() -> Result<Option<Pid>, Errno> {
 pub fn exit_clone(status: i32) -> ! {
     // SAFETY: the call takes no pointer.
     unsafe { libc::_exit(status) }
+}
+
+/// Returns a child of this thread that has exited or has an event for its tracer, and leaves it so.
+pub(crate) fn peek_child() -> Option<Pid> {
+    let flags = WaitPidFlag::WEXITED
+        | WaitPidFlag::WNOHANG
+        | WaitPidFlag::WNOWAIT
+        | WaitPidFlag::__WNOTHREAD;
+    waitid(Id::All, flags).ok()?.pid()
 }
 
 /// Reaps a child as `waitpid` does, and returns its id and wait status. Returns `None` if a signal

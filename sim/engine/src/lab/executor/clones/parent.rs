@@ -1,10 +1,11 @@
 //! The original process's side of a run in a clone.
 
-use super::child::Message;
+use super::protocol::{Command, Message, send_command};
 use crate::{clock::unix_ms, history};
-use rustix::process::{Pid, Signal, kill_process};
-use squall_machine::RunWork;
-use squall_run::{CloneRecording, ContinueFn, Pack, Run};
+use squall_history::SimTime;
+use squall_machine::{RunWork, platform};
+use squall_run::{CloneRecording, ContinueFn, Pack, Past, Run};
+use squall_scenario::probe::Observed;
 use std::{
     cell::Cell,
     fmt,
@@ -13,7 +14,7 @@ use std::{
     time::Duration,
 };
 
-/// The interval at which a clone that sends nothing is checked for a deadlock.
+/// The interval at which a clone that sends nothing is checked for a deadlock or its end.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 thread_local! {
@@ -35,6 +36,10 @@ pub(crate) struct Cloned {
     pub(crate) memory: u64,
     pub(crate) work: RunWork,
     pub(crate) recording: Option<CloneRecording>,
+    pub(crate) observed: Option<Observed>,
+    pub(super) past: Past,
+    /// The time of the checkpoint that an earlier run had left for it, or else 0.
+    pub(crate) start: SimTime,
 }
 
 /// The reason why a clone gave no run.
@@ -46,6 +51,8 @@ pub(super) enum Failure {
     Unfinished,
     /// This clone has reached the limit of [`within`].
     CutOff,
+    /// This clone has become a checkpoint after this work, as its request allows.
+    Parked(u64),
     /// No clone can work, for this reason.
     Impossible(String),
 }
@@ -54,129 +61,187 @@ pub(super) fn impossible(reason: impl fmt::Display) -> Failure {
     Failure::Impossible(reason.to_string())
 }
 
-/// Returns this process's end of a connection, and the clone's.
-pub(super) fn socket_pair() -> Result<(UnixStream, UnixStream), Failure> {
-    let (own_end, socket) = UnixStream::pair().map_err(impossible)?;
-    let interval = CHECK_INTERVAL / if LIMIT.get().is_some() { 10 } else { 1 };
-    (own_end.set_read_timeout(Some(interval))).map_err(impossible)?;
-    Ok((own_end, socket))
+/// The monitor of a run that may consist of several clones.
+pub(super) struct Monitor {
+    should_continue: ContinueFn,
+    /// The number of calls that have let the run continue.
+    pub(super) passed_calls: usize,
+    has_stopped: bool,
 }
 
-/// Handles the messages of the clone `pid` until its run ends.
-pub(super) fn follow(
-    pack: &dyn Pack,
-    pid: u32,
-    socket: UnixStream,
-    should_continue: Option<ContinueFn>,
-) -> Result<Cloned, Failure> {
-    let result = read_run(pack, pid, &socket, should_continue);
-    // Clones hold copies of this descriptor, so closing it would have no effect.
-    _ = socket.shutdown(std::net::Shutdown::Both);
-    result
+impl Monitor {
+    pub(super) fn new(should_continue: ContinueFn) -> Monitor {
+        Monitor {
+            should_continue,
+            passed_calls: 0,
+            has_stopped: false,
+        }
+    }
 }
 
-fn read_run(
-    pack: &dyn Pack,
-    pid: u32,
-    mut socket: &UnixStream,
-    mut should_continue: Option<ContinueFn>,
-) -> Result<Cloned, Failure> {
-    let mut reader = BufReader::new(socket);
-    let mut history = Vec::new();
-    let mut recording = None;
-    let decode = |lines: Vec<u8>| {
-        history::decode(str::from_utf8(&lines).map_err(impossible)?, pack).map_err(impossible)
-    };
-    loop {
-        match receive(pid, &mut reader)? {
-            Message::Entries(len) => {
-                let entries = decode(receive_bytes(pid, &mut reader, len)?)?;
-                let proceed = should_continue.as_mut().is_none_or(|check| check(&entries));
-                _ = socket.write_all(&[u8::from(proceed)]);
-            }
-            Message::Part(len) => history.extend(decode(receive_bytes(pid, &mut reader, len)?)?),
-            Message::Recorded(recorded, len) => {
-                recording.insert(*recorded).calls = receive_bytes(pid, &mut reader, len)?;
-            }
-            Message::Finished {
-                digest,
-                sim,
-                cpu,
-                overflowed,
-                stopped,
-                memory,
-                work: [setup, prefix, rest],
-                inputs,
-            } => {
-                squall_machine::inputs::extend(inputs);
-                return Ok(Cloned {
-                    run: Run {
+/// The way in which a clone has stopped running.
+pub(super) enum Ending {
+    Finished(Box<Cloned>),
+    /// It has become a checkpoint, after this CPU time of its own.
+    Paused(Past, Duration),
+    /// Its run would not have reached its checkpoint.
+    Refused,
+}
+
+/// The connection to a template or a clone.
+pub(super) struct Peer {
+    /// The id of a clone. A template is a thread of this process.
+    pub(super) pid: Option<u32>,
+    reader: BufReader<UnixStream>,
+}
+
+impl Drop for Peer {
+    fn drop(&mut self) {
+        self.disconnect();
+    }
+}
+
+impl Peer {
+    /// Returns a connection, and the socket for its other end.
+    pub(super) fn pair() -> Result<(Peer, UnixStream), Failure> {
+        let (own, other) = UnixStream::pair().map_err(impossible)?;
+        let interval = CHECK_INTERVAL / if LIMIT.get().is_some() { 10 } else { 1 };
+        (own.set_read_timeout(Some(interval))).map_err(impossible)?;
+        let reader = BufReader::new(own);
+        Ok((Peer { pid: None, reader }, other))
+    }
+
+    /// Clones hold copies of the descriptor, so closing it would have no effect.
+    pub(super) fn disconnect(&self) {
+        _ = self.reader.get_ref().shutdown(std::net::Shutdown::Both);
+    }
+
+    /// Sends a command to a frozen simulation, and returns its reply.
+    pub(super) fn call(
+        &mut self,
+        command: &Command,
+        attached: Option<UnixStream>,
+    ) -> Result<Message, Failure> {
+        let sent = send_command(self.reader.get_ref(), command, attached.as_ref());
+        sent.map_err(|_| Failure::Unfinished)?;
+        drop(attached);
+        self.receive(None)
+    }
+
+    /// Handles the messages of a clone for as long as it runs.
+    pub(super) fn follow(
+        &mut self,
+        pack: &dyn Pack,
+        mut monitor: Option<&mut Monitor>,
+    ) -> Result<Ending, Failure> {
+        let mut history = Vec::new();
+        let mut recording = None;
+        let mut observed = None;
+        let decode = |lines: Vec<u8>| {
+            history::decode(str::from_utf8(&lines).map_err(impossible)?, pack).map_err(impossible)
+        };
+        loop {
+            match self.receive(LIMIT.get())? {
+                Message::Entries(len) => {
+                    let entries = decode(self.receive_bytes(len)?)?;
+                    let monitor = monitor
+                        .as_mut()
+                        .expect("only a monitored run sends entries");
+                    let proceed = !monitor.has_stopped && (monitor.should_continue)(&entries);
+                    monitor.has_stopped = !proceed;
+                    monitor.passed_calls += usize::from(proceed);
+                    _ = self.reader.get_mut().write_all(&[u8::from(proceed)]);
+                }
+                Message::Part(len) => history.extend(decode(self.receive_bytes(len)?)?),
+                Message::Recorded(recorded, len) => {
+                    recording.insert(*recorded).calls = self.receive_bytes(len)?;
+                }
+                Message::Finished {
+                    digest,
+                    sim,
+                    cpu,
+                    overflowed,
+                    stopped,
+                    memory,
+                    work: [setup, rest],
+                    past,
+                    inputs,
+                } => {
+                    squall_machine::inputs::extend(inputs);
+                    let run = Run {
                         history,
                         digest,
                         sim,
                         cpu,
                         overflowed,
                         stopped,
-                    },
-                    memory,
-                    recording,
-                    work: RunWork {
-                        setup,
-                        prefix,
-                        rest,
-                    },
-                });
-            }
-            Message::Unreadable => {
-                return Err(impossible(
-                    "the history cannot be read back from its JSON form",
-                ));
+                    };
+                    return Ok(Ending::Finished(Box::new(Cloned {
+                        run,
+                        memory,
+                        recording,
+                        observed,
+                        work: RunWork { setup, rest },
+                        past: *past,
+                        start: SimTime(0),
+                    })));
+                }
+                Message::Paused(past, cpu) => return Ok(Ending::Paused(*past, cpu)),
+                Message::Observed(found) => observed = Some(*found),
+                Message::Refused => return Ok(Ending::Refused),
+                Message::Failed(_) | Message::Idle | Message::TooLate | Message::Forked(_) => {
+                    unreachable!("only a frozen simulation sends this")
+                }
             }
         }
     }
-}
 
-/// Reads the next message of the clone `pid`.
-fn receive(pid: u32, reader: &mut impl BufRead) -> Result<Message, Failure> {
-    let mut line = Vec::new();
-    let failure = await_clone(pid, || reader.read_until(b'\n', &mut line));
-    serde_json::from_slice(&line).map_err(|_| failure)
-}
+    /// Reads the next message, unless a clone sends none within the `limit`.
+    pub(super) fn receive(&mut self, limit: Option<Duration>) -> Result<Message, Failure> {
+        let mut line = Vec::new();
+        let failure = wait(self.pid, limit, || self.reader.read_until(b'\n', &mut line));
+        match serde_json::from_slice(&line).map_err(|_| failure)? {
+            Message::Failed(reason) => Err(Failure::Impossible(reason)),
+            message => Ok(message),
+        }
+    }
 
-/// Reads the bytes that follow a message.
-fn receive_bytes(pid: u32, reader: &mut impl Read, len: usize) -> Result<Vec<u8>, Failure> {
-    let mut bytes = Vec::with_capacity(len);
-    let mut reader = reader.take(len as u64);
-    let failure = await_clone(pid, || reader.read_to_end(&mut bytes));
-    if bytes.len() == len {
-        Ok(bytes)
-    } else {
-        Err(failure)
+    /// Reads the bytes that follow a message.
+    fn receive_bytes(&mut self, len: usize) -> Result<Vec<u8>, Failure> {
+        let mut bytes = Vec::with_capacity(len);
+        let mut reader = (&mut self.reader).take(len as u64);
+        let failure = wait(self.pid, LIMIT.get(), || reader.read_to_end(&mut bytes));
+        if bytes.len() == len {
+            Ok(bytes)
+        } else {
+            Err(failure)
+        }
     }
 }
 
 /// Calls `read` until it does not time out. Returns the reason for which its data may be incomplete.
-fn await_clone(pid: u32, mut read: impl FnMut() -> io::Result<usize>) -> Failure {
+fn wait(
+    pid: Option<u32>,
+    limit: Option<Duration>,
+    mut read: impl FnMut() -> io::Result<usize>,
+) -> Failure {
     let start = unix_ms();
-    let mut failure = Failure::Unfinished;
+    let platform = platform::current();
     while read().is_err_and(|error| error.kind() == ErrorKind::WouldBlock) {
+        let Some(pid) = pid else { continue };
         let waited = Duration::from_millis(unix_ms().saturating_sub(start));
-        let is_late = LIMIT.get().is_some_and(|limit| waited >= limit);
-        if is_late {
+        if limit.is_some_and(|limit| waited >= limit) {
             LIMIT.set(None);
-            failure = Failure::CutOff;
+            return Failure::CutOff;
         }
-        if (is_late || is_deadlocked(pid))
-            && let Some(pid) = Pid::from_raw(pid as i32)
-        {
-            _ = kill_process(pid, Signal::KILL);
+        // Another process may hold a copy of the socket. A lock that another thread held during the
+        // fork is never released, because that thread does not exist in the clone.
+        if platform.waits_for_lock(pid) {
+            break;
+        } else if platform.has_ended(pid) {
+            _ = read();
+            break;
         }
     }
-    failure
-}
-
-/// Returns whether a clone waits for a lock. Another thread must have held it during the fork, and
-/// that thread does not exist in the clone.
-fn is_deadlocked(pid: u32) -> bool {
-    squall_machine::platform::current().waits_for_lock(pid)
+    Failure::Unfinished
 }

@@ -1,159 +1,117 @@
-//! A simulation that is frozen at the end of its setup phase, and forks a clone for each run.
+//! A simulation that is frozen on its own thread at the end of its setup phase, or at its start if it
+//! has none.
 //!
 //! If that phase runs the tests up to a request, the template can advance to a later one.
 
 use super::{
-    Record, child,
-    parent::{Cloned, Failure, follow, impossible, socket_pair},
+    Record,
+    child::{Link, Served, serve},
+    parent::{Failure, Peer, impossible},
+    protocol::{Command, Message, send_message},
 };
-use crate::lab::work;
-use squall_run::{Branch, Continuation, Pack, ServeFn, SetupRecorder, run_recorded_template};
+use squall_run::{CallSurvey, Continuation, Pack, ServeFn, SetupRecorder, run_recorded_template};
 use squall_scenario::Plan;
 use std::{
     cmp::Ordering,
     io,
     os::unix::net::UnixStream,
-    sync::{
-        Arc,
-        mpsc::{self, Receiver, Sender},
-    },
+    sync::{Arc, Mutex, PoisonError},
     thread::{self, JoinHandle},
 };
 
-struct Request {
-    branch: Branch,
-    is_monitored: bool,
-    record: Record,
-    socket: UnixStream,
-}
+/// The plan of the next command. It need not be valid as a text, as that of a checkpoint must.
+#[derive(Clone, Default)]
+struct PlanSlot(Arc<Mutex<Option<Plan>>>);
 
-enum Message {
-    Run(Box<Request>),
-    /// The template must advance to the end of this plan's setup phase.
-    Reach(Box<Plan>),
-    End,
-}
-
-enum Status {
-    /// The template is waiting for a request, and has no clone.
-    Idle,
-    /// A clone with this process id is running.
-    Forked(u32),
-    /// Likewise, but the template has passed the state that it must reach.
-    TooLate,
-    Failed(io::Error),
-    /// The simulation has ended with an error.
-    Aborted,
+impl PlanSlot {
+    fn replace(&self, plan: Option<Plan>) -> Option<Plan> {
+        let mut slot = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        std::mem::replace(&mut slot, plan)
+    }
 }
 
 /// The handle to a template. Dropping it ends the simulation and waits for its programs to exit.
 pub(super) struct Template {
-    requests: Sender<Message>,
-    statuses: Receiver<Status>,
+    pub(super) peer: Peer,
+    plan: PlanSlot,
     thread: Option<JoinHandle<()>>,
-    /// The work of its setup phase that has been charged.
-    charged: u64,
-    pack: Arc<dyn Pack>,
+}
+
+fn takes_over(plan: &Plan) -> bool {
+    plan.resend()
+        .is_some_and(|resend| resend.takeover().is_some())
 }
 
 impl Template {
-    /// Runs the setup phase of `plan`. Only if that `is_recorded` can a clone's run be.
+    /// Runs the setup phase of `plan`. Only if that `is_recorded` can a clone's run be, and only
+    /// if it `is_surveyed` can a clone be a probe.
     pub(super) fn boot(
         plan: Plan,
         pack: Arc<dyn Pack>,
         is_recorded: bool,
+        is_surveyed: bool,
     ) -> Result<Template, Failure> {
         let recorder = is_recorded.then(|| Arc::new(SetupRecorder::new(&plan, &*pack)));
-        let (requests, inbox) = mpsc::channel();
-        let (outbox, statuses) = mpsc::channel();
-        let own_pack = pack.clone();
-        let last_status = outbox.clone();
+        let survey = is_surveyed.then(Arc::<CallSurvey>::default);
+        let (peer, socket) = Peer::pair()?;
+        let own_socket = socket.try_clone().map_err(impossible)?;
+        let slot = PlanSlot::default();
         let server = Server {
-            requests: inbox,
-            statuses: outbox,
+            socket,
+            plan: slot.clone(),
             pack: pack.clone(),
             recorder: recorder.clone(),
-            can_advance: plan
-                .resend()
-                .is_some_and(|resend| resend.takeover().is_some()),
+            survey: survey.clone(),
+            can_advance: takes_over(&plan),
             goal: None,
         };
         let thread = thread::spawn(move || {
-            // A simulation that is stuck never drops its sender.
-            if run_recorded_template(&plan, own_pack, recorder, server.into_fn()).is_err() {
-                _ = last_status.send(Status::Aborted);
-            }
+            // A run from scratch reports the error.
+            _ = run_recorded_template(&plan, pack, recorder, survey, server.into_fn());
+            // A simulation that is stuck never drops its socket.
+            _ = own_socket.shutdown(std::net::Shutdown::Both);
         });
-        let template = Template {
-            requests,
-            statuses,
+        let mut template = Template {
+            peer,
+            plan: slot,
             thread: Some(thread),
-            charged: 0,
-            pack,
         };
-        match template.statuses.recv() {
-            Ok(Status::Idle) => Ok(template),
-            Ok(Status::Failed(error)) => Err(impossible(error)),
-            _ => Err(Failure::Setup),
+        match template.peer.receive(None) {
+            Ok(_) => Ok(template),
+            Err(Failure::Unfinished) => Err(Failure::Setup),
+            Err(failure) => Err(failure),
         }
     }
 
-    /// Advances to the request at which `plan` takes over from the tests, if it has one. Returns `None`
+    /// Passes the plan of the next command.
+    pub(super) fn set_plan(&self, plan: &Plan) {
+        self.plan.replace(Some(plan.clone()));
+    }
+
+    /// Advances to the request at which `plan` takes over from the tests, if it has one. Returns false
     /// if they have passed it, or fail on the way.
-    pub(super) fn reach(self, plan: &Plan) -> Option<Template> {
-        if plan
-            .resend()
-            .is_none_or(|resend| resend.takeover().is_none())
-        {
-            return Some(self);
-        }
-        _ = self.requests.send(Message::Reach(plan.clone().into()));
-        matches!(self.statuses.recv(), Ok(Status::Idle)).then_some(self)
-    }
-
-    /// Runs `branch` in a new clone.
-    pub(super) fn run(&mut self, mut branch: Branch, record: Record) -> Result<Cloned, Failure> {
-        let (own_end, socket) = socket_pair()?;
-        let should_continue = branch.should_continue.take();
-        _ = self.requests.send(Message::Run(Box::new(Request {
-            branch,
-            is_monitored: should_continue.is_some(),
-            record,
-            socket,
-        })));
-        let Status::Forked(pid) = self.next_status()? else {
-            return Err(impossible("the frozen simulation has ended"));
-        };
-        let result = follow(&*self.pack, pid, own_end, should_continue);
-        self.next_status()?;
-        if let Ok(cloned) = &result {
-            work::charge_shared(cloned.work.setup.saturating_sub(self.charged));
-            self.charged = cloned.work.setup;
-        }
-        result
-    }
-
-    fn next_status(&self) -> Result<Status, Failure> {
-        match self.statuses.recv().map_err(impossible)? {
-            Status::Failed(error) => Err(impossible(error)),
-            status => Ok(status),
+    pub(super) fn reach(&mut self, plan: &Plan) -> bool {
+        !takes_over(plan) || {
+            self.set_plan(plan);
+            matches!(self.peer.call(&Command::Reach, None), Ok(Message::Idle))
         }
     }
 }
 
 impl Drop for Template {
     fn drop(&mut self) {
-        _ = self.requests.send(Message::End);
+        self.peer.disconnect();
         _ = self.thread.take().map(JoinHandle::join);
     }
 }
 
-/// The template's side of its channels.
+/// The template's side of its connection.
 struct Server {
-    requests: Receiver<Message>,
-    statuses: Sender<Status>,
+    socket: UnixStream,
+    plan: PlanSlot,
     pack: Arc<dyn Pack>,
     recorder: Option<Arc<SetupRecorder>>,
+    survey: Option<Arc<CallSurvey>>,
     /// True if the setup phase runs the tests, and so can advance.
     can_advance: bool,
     /// The plan for which it has last done so.
@@ -167,75 +125,56 @@ impl Server {
         if let Some(plan) = self.goal.clone().filter(|goal| progress(goal).is_lt()) {
             return Ok(Continuation::Advance(plan));
         }
-        let mut fork = if self.can_advance {
+        let mut frozen = if self.can_advance {
             self.pack.cloning().checkpoint()?
         } else {
             self.pack.cloning().snapshot()?
         };
-        let mut status = Status::Idle;
+        let mut status = Message::Idle;
         loop {
-            _ = (self.statuses).send(std::mem::replace(&mut status, Status::Idle));
-            let request = match self.requests.recv().unwrap_or(Message::End) {
-                Message::Run(request) => request,
-                Message::Reach(plan) if progress(&plan).is_lt() => {
-                    self.goal = Some(plan.clone());
-                    return Ok(Continuation::Advance(plan));
+            send_message(&self.socket, &status, &[])?;
+            let mut taken = None;
+            let take_plan = || taken = self.plan.replace(None);
+            match serve(&self.socket, &mut *frozen, &*self.pack, take_plan) {
+                Served::Clone(order, socket) => {
+                    let mut link = Link::new(socket, self.pack.clone(), self.recorder.clone());
+                    let plan = taken.expect("a template gets a plan for each clone");
+                    match (&self.recorder, &order.record) {
+                        (Some(recorder), Record::All { window }) => recorder.resume(&plan, *window),
+                        (Some(recorder), Record::Nothing | Record::Probe(_)) => recorder.stop(),
+                        (None, _) => {}
+                    }
+                    let branch = match (&self.survey, &order.record) {
+                        (Some(survey), Record::Probe(stop)) => {
+                            link.accept_probe(plan, stop.clone(), survey.clone())
+                        }
+                        _ => link.accept(&order, &plan),
+                    };
+                    return Ok(Continuation::Copy(branch.into(), Box::new(link)));
                 }
-                Message::Reach(plan) if progress(&plan).is_gt() => {
-                    status = Status::TooLate;
-                    continue;
+                Served::Reach => {
+                    let plan = self.plan.replace(None);
+                    let plan = Box::new(plan.expect("a template gets the plan to reach"));
+                    status = match progress(&plan) {
+                        Ordering::Less => {
+                            self.goal = Some(plan.clone());
+                            return Ok(Continuation::Advance(plan));
+                        }
+                        Ordering::Equal => Message::Idle,
+                        Ordering::Greater => Message::TooLate,
+                    };
                 }
-                Message::Reach(_) => continue,
-                Message::End => return Ok(Continuation::End),
-            };
-            let mut faults = request.branch.plan.planned_faults().iter();
-            if faults.any(|fault| fault.fault.preemption().is_some()) {
-                self.pack.cloning().prepare_stalls();
+                Served::End => return Ok(Continuation::End),
             }
-            let is_clone = fork(&|pid| _ = self.statuses.send(Status::Forked(pid)));
-            if let Ok(true) = is_clone {
-                return Ok(self.begin_clone(*request));
-            }
-            _ = request.socket.shutdown(std::net::Shutdown::Write);
-            is_clone?;
         }
     }
 
-    fn begin_clone(&self, request: Request) -> Continuation {
-        let Request { branch, socket, .. } = request;
-        match (&self.recorder, request.record) {
-            (Some(recorder), Record::Nothing) => recorder.stop(),
-            (Some(recorder), Record::All { window }) => recorder.resume(&branch.plan, window),
-            (None, _) => {}
-        }
-
-        let (branch, end) = child::connect(
-            branch,
-            request.is_monitored,
-            socket,
-            self.pack.clone(),
-            self.recorder.clone(),
-        );
-        Continuation::Copy(branch.into(), end)
-    }
-
-    fn into_fn(self) -> ServeFn {
-        let mut slot = Some(self);
+    fn into_fn(mut self) -> ServeFn {
         Box::new(move |progress| {
-            let Some(mut server) = slot.take() else {
-                return Continuation::End;
-            };
-            let continuation = server.serve(progress).unwrap_or_else(|error| {
-                _ = server.statuses.send(Status::Failed(error));
+            self.serve(progress).unwrap_or_else(|error| {
+                _ = send_message(&self.socket, &Message::Failed(error.to_string()), &[]);
                 Continuation::End
-            });
-            match continuation {
-                // In a clone, the channels' locks may be held.
-                Continuation::Copy(..) => std::mem::forget(server),
-                Continuation::Advance(_) => slot = Some(server),
-                Continuation::End => {}
-            }
-            continuation
+            })
         })
     }
 }

@@ -232,7 +232,9 @@ impl Runner<'_> {
                 rerun.describe_in(&mut record);
                 self.add_record(state, record, &request, bill)?;
             }
-            Arrived::OutOfTime | Arrived::Failed(_) => unreachable!("a rerun has no such result"),
+            Arrived::Paused(_) | Arrived::OutOfTime | Arrived::Failed(_) => {
+                unreachable!("a rerun has no such result")
+            }
         }
         Ok(None)
     }

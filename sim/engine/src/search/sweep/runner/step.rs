@@ -22,8 +22,9 @@ use squall_scenario::{Plan, Regression};
 const NOTE_SOURCE: &str = "harness";
 
 pub(super) enum Step {
-    /// Executes the run with this seed, as far as that does not depend on earlier runs.
-    Start(u64),
+    /// Executes the run with this seed, as far as that does not depend on earlier runs. It pauses after
+    /// the given work.
+    Start(u64, Option<u64>),
     /// Does the rest, now that all of them have been recorded.
     Finish(Box<Started>),
 }
@@ -36,10 +37,18 @@ pub(super) struct Finished {
     pub(super) bill: Bill,
 }
 
+/// A run that has paused after this work.
+pub(super) struct Paused {
+    pub(super) seed: u64,
+    pub(super) work: u64,
+    pub(super) bill: Bill,
+}
+
 /// The result of a [`Step`].
 pub(super) enum Arrived {
     Started(Box<Started>),
     Finished(Box<Finished>),
+    Paused(Box<Paused>),
     /// The time budget ended between the attempts of a regression.
     OutOfTime,
     /// The sweep itself has failed, unless the run proves to be beyond a limit.
@@ -59,7 +68,7 @@ impl Arrived {
         match self {
             Arrived::Started(started) => Some(&started.first.record),
             Arrived::Finished(finished) => Some(&finished.record),
-            Arrived::OutOfTime | Arrived::Failed(_) => None,
+            Arrived::Paused(_) | Arrived::OutOfTime | Arrived::Failed(_) => None,
         }
     }
 
@@ -67,7 +76,7 @@ impl Arrived {
         match self {
             Arrived::Started(started) => Some(&mut started.first.record),
             Arrived::Finished(finished) => Some(&mut finished.record),
-            Arrived::OutOfTime | Arrived::Failed(_) => None,
+            Arrived::Paused(_) | Arrived::OutOfTime | Arrived::Failed(_) => None,
         }
     }
 }
@@ -82,8 +91,8 @@ impl Runner<'_> {
     /// Executes a step of the run at `index`.
     pub(super) fn take_step(&self, index: usize, step: Step) -> Result<Arrived, Error> {
         let run = &self.runs[index];
-        let seed = match step {
-            Step::Start(seed) => seed,
+        let (seed, park_after) = match step {
+            Step::Start(seed, park_after) => (seed, park_after),
             Step::Finish(started) => return self.finish(run, *started),
         };
         let mut request = self.request_for(run, seed);
@@ -92,8 +101,12 @@ impl Runner<'_> {
         if let Some(LoadedRegression { plan, settings }) = self.regression(run) {
             return self.run_regression(run, &plan, &settings, request, recheck);
         }
+        request.task.park_after = park_after;
         let started = self.launcher.start(&request, recheck)?;
-        if self.is_ordered() && self.launcher.depends_on_order(&started) {
+        if let Some(work) = started.first.parked {
+            let bill = started.abandon();
+            Ok(Arrived::Paused(Box::new(Paused { seed, work, bill })))
+        } else if self.is_ordered() && self.launcher.depends_on_order(&started) {
             Ok(Arrived::Started(started.into()))
         } else {
             self.finish(run, started)

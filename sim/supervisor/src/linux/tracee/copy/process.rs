@@ -90,6 +90,10 @@ impl SavedProcess {
         Ok(())
     }
 
+    pub(crate) fn has_thread(&self, tid: Pid) -> bool {
+        self.pid == tid || self.threads.iter().any(|thread| thread.tid == tid)
+    }
+
     /// Returns whether the process maps the file with this inode number as shared memory.
     pub(crate) fn shares(&self, inode: u64) -> bool {
         self.memory.shared_files.contains(&inode)

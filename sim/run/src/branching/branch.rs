@@ -1,6 +1,7 @@
 //! The run that a simulation, or a copy of it, continues with.
 
-use crate::{overrides::Overrides, record::recorder::ContinueFn, trial::Trial};
+use crate::{overrides::Overrides, record::monitor::ContinueFn, trial::Trial};
+use squall_history::SimTime;
 use squall_scenario::Plan;
 
 /// The part of a run that follows its setup phase, or the whole run if it has none.
@@ -12,18 +13,15 @@ pub struct Branch {
     pub overrides: Overrides,
     /// A function that can stop the run early, as in [`RunOptions`](crate::RunOptions).
     pub should_continue: Option<ContinueFn>,
-    /// If true, that function is called as in [`run_by_phases`](crate::run_by_phases).
+    /// If true, that function is called only when all faults end, and before the final reads.
     pub by_phases: bool,
+    /// The time at which to stop the run.
+    pub until: Option<SimTime>,
     /// The changes that an experiment makes to the run.
-    pub(crate) trial: Trial,
+    pub trial: Trial,
 }
 
 impl Branch {
-    /// Makes the run an experiment.
-    pub fn set_trial(&mut self, trial: Trial) {
-        self.trial = trial;
-    }
-
     /// Describes an ordinary run of `plan`.
     pub fn new(plan: Plan) -> Branch {
         Branch {
@@ -31,6 +29,7 @@ impl Branch {
             overrides: Overrides::default(),
             should_continue: None,
             by_phases: false,
+            until: None,
             trial: Trial::default(),
         }
     }

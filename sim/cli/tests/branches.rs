@@ -1,0 +1,85 @@
+//! Tests that a run from a checkpoint equals that from the start, and that branches check the nodes
+//! before a fault can cure them.
+
+mod equality;
+
+use crate::empty_runs::Project;
+use squall_report::RunResult;
+
+fn project(behavior: &str, keys: &str) -> Project {
+    let project = Project::with_program(include_str!("branches/replica.c"));
+    project.system(&format!(
+        "args: [{behavior}, '{{ip}}', '{{node_count}}']\n{keys}"
+    ));
+    project
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_restart_soon_after_a_follower_got_stuck_does_not_hide_it() {
+    let scenario = "cluster: { nodes: 3 }
+workloads: [register: { clients: 1, keys: 1, think: 60ms }]
+liveness: { within: 3s, overtime: 1s }
+faults:
+  - { at: 1s, partition: { isolate: n3, for: 700ms } }
+  - { at: 3500ms, restart: { target: all } }";
+    let found = [
+        "n3 seems not to have rejoined",
+        "with only the faults before 3.499",
+    ];
+    for (behavior, code, parts) in [
+        ("goes-silent", 1, &found[..]),
+        ("stores-nothing", 1, &found),
+        ("correct", 0, &[]),
+    ] {
+        let project = project(behavior, "setup: []");
+        project.scenario(4, &[scenario]);
+        project.expect("run s.yaml --system system.yaml", code, parts);
+    }
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_restart_of_an_unready_node_does_not_hide_it() {
+    let project = Project::new();
+    let script = "echo >>boots; sync boots; [ $(wc -l <boots) = 2 ] || echo ready; exec sleep 9999";
+    project.write(
+        "system.yaml",
+        &format!("format: 1\nname: r\nbinary: sh\nargs: [-c, '{script}']\nready: ready\n"),
+    );
+    let kill = |at| format!("  - {{ at: {at}, kill: {{ target: n2, restart_after: 100ms }} }}\n");
+    project.scenario(
+        7,
+        &["cluster: { nodes: 3 }\nfaults:\n", &kill("1s"), &kill("6s")],
+    );
+    let found = ["n2 worked earlier", "with only the faults before 5.999"];
+    project.expect("run s.yaml --system system.yaml", 1, &found);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_long_run_is_finished_after_the_other_seeds_with_its_usual_result() {
+    let project = project("correct", "setup: []");
+    let load = "cluster: { nodes: 3 }\nworkloads: [register: { clients: 1, keys: 1 }]\n";
+    std::fs::create_dir(project.path().join("all")).unwrap();
+    for (name, seconds) in [("a", 1), ("b", 25), ("c", 1)] {
+        let text = format!("format: 1\nname: {name}\nduration: {seconds}s\n{load}");
+        project.write(&format!("all/{name}.yaml"), &text);
+    }
+    let sweep = |reports: &str, options: &str| {
+        let line =
+            format!("sweep all --system system.yaml --count 1 --recheck 0% --reports {reports}");
+        project.expect(&format!("{line} {options}"), 0, &["3 passed"]);
+        let files = crate::support::files_below(&project.path().join(reports).join("runs"));
+        let file = files.iter().find(|file| file.ends_with("records.jsonl"));
+        let lines = std::fs::read_to_string(file.unwrap()).unwrap();
+        let records = lines.lines().flat_map(serde_json::from_str::<RunResult>);
+        Vec::from_iter(records.map(|record| (record.scenario, record.digest, record.work)))
+    };
+    let mut expected = sweep("plain", "--jobs 1");
+    expected.swap(1, 2);
+    for jobs in [1, 2] {
+        let options = format!("--jobs {jobs} --budget 40k-units");
+        assert_eq!(sweep(&format!("parked{jobs}"), &options), expected);
+    }
+}

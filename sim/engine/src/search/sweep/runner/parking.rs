@@ -1,0 +1,78 @@
+//! Lets the other seeds go before a run that would take much of the budget.
+//!
+//! A run pauses once it has used its share. It is parked only if it is also far longer than the runs
+//! before it, and otherwise continues at once. A parked run has started, so it is finished even after
+//! the budget: leaving it out would hide the bugs that make runs long.
+
+use super::{
+    Runner, State, StopReason, Work,
+    step::{Paused, Step},
+};
+use crate::{lab::account::Purpose, search::sweep::event::SweepEvent};
+use std::collections::VecDeque;
+
+/// The most runs that a sweep parks, which bounds the time by which they exceed its budget.
+const PARKED_MAX: usize = 2;
+
+/// A parked run has done this multiple of the mean work of the earlier ones.
+const MEAN_FACTOR: u64 = 3;
+
+#[derive(Default)]
+pub(super) struct Parking {
+    /// The index and the seed of each run that waits.
+    waiting: VecDeque<(usize, u64)>,
+    /// The index of the one that has continued, until it is recorded.
+    pub(super) continued: Option<usize>,
+    count: usize,
+}
+
+impl State {
+    /// Returns whether any parked run is still to be recorded.
+    pub(super) fn has_parked_runs(&self) -> bool {
+        let may_continue = matches!(
+            self.execution.stop,
+            None | Some(StopReason::TimeBudget | StopReason::WorkBudget | StopReason::Quiet)
+        );
+        may_continue && (self.parking.continued.is_some() || !self.parking.waiting.is_empty())
+    }
+
+    /// Continues a parked run, if no other seed is left.
+    pub(super) fn continue_parked_run(&mut self) -> Option<Work> {
+        let has_no_seeds = self.execution.stop.is_some() || self.indexes.is_empty();
+        if !(has_no_seeds && self.queue.is_empty() && self.has_parked_runs()) {
+            return None;
+        }
+        let (index, seed) = self.parking.waiting.pop_front()?;
+        self.parking.continued = Some(index);
+        Some(Work::Run(self.queue.join(), index, Step::Start(seed, None)))
+    }
+}
+
+impl Runner<'_> {
+    /// Parks the run at `index`, or returns the step that continues it.
+    pub(super) fn park(&self, state: &mut State, index: usize, paused: Paused) -> Option<Step> {
+        let Paused { seed, work, bill } = paused;
+        let ledger = &self.launcher.causes;
+        // Its work is counted when it ends.
+        ledger.pay(bill);
+        let earlier = state.execution.log.sweep.seeds_run() as u64;
+        let mean = ledger
+            .account()
+            .of(Purpose::Search)
+            .work
+            .checked_div(earlier);
+        let limit = mean
+            .filter(|_| state.parking.count < PARKED_MAX)
+            .map(|mean| mean * MEAN_FACTOR);
+        if limit.is_none_or(|limit| work < limit) {
+            return Some(Step::Start(seed, limit));
+        }
+        state.parking.count += 1;
+        state.parking.waiting.push_back((index, seed));
+        (self.on_event)(SweepEvent::Note(&format!(
+            "{} seed {seed}: parked after {work} units of work, until the other seeds are done",
+            self.runs[index].scenario()
+        )));
+        None
+    }
+}
