@@ -47,5 +47,5 @@ fn later_steps_and_faults_cost_no_more_than_earlier_ones() {
     let [few, more, most] = [20, 120, 220].map(instructions);
     let (earlier, later) = (more - few, most - more);
     // Ordered maps add a logarithmic factor.
-    assert!(later < earlier + earlier / 4, "{earlier} and {later}");
+    assert!(later < earlier + earlier / 10, "{earlier} and {later}");
 }
