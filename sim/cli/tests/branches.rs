@@ -42,18 +42,40 @@ faults:
 #[ignore = "slow; CI runs it"]
 fn a_restart_of_an_unready_node_does_not_hide_it() {
     let project = Project::new();
-    let script = "echo >>boots; sync boots; [ $(wc -l <boots) = 2 ] || echo ready; exec sleep 9999";
+    let script = "echo >>boots; sync boots; while [ $(wc -l <boots) = 2 ]; do sleep 1; done; \
+        echo ready; exec sleep 9999";
+    let action = "actions: { unseal: { run: [sh, -c, 'echo >>boots'] } }";
     project.write(
         "system.yaml",
-        &format!("format: 1\nname: r\nbinary: sh\nargs: [-c, '{script}']\nready: ready\n"),
+        &format!("format: 1\nname: r\nbinary: sh\nargs: [-c, '{script}']\nready: ready\n{action}"),
     );
-    let kill = |at| format!("  - {{ at: {at}, kill: {{ target: n2, restart_after: 100ms }} }}\n");
-    project.scenario(
-        7,
-        &["cluster: { nodes: 3 }\nfaults:\n", &kill("1s"), &kill("6s")],
-    );
+    let kill = |at| format!("{{ at: {at}, kill: {{ target: n2, restart_after: 100ms }} }}");
+    let partition = "{ at: 1500ms, partition: { isolate: n3, for: 5s } }";
     let found = ["n2 worked earlier", "with only the faults before 5.999"];
-    project.expect("run s.yaml --system system.yaml", 1, &found);
+    for (later, code, parts) in [
+        (kill("6s"), 1, &found[..]),
+        (format!("{partition}, {}", kill("6s")), 1, &found),
+        // This node has only waited for its operator.
+        (
+            "{ at: 6s, action: { name: unseal, target: n2 } }".to_string(),
+            0,
+            &[],
+        ),
+    ] {
+        let faults = format!("faults: [{}, {later}]", kill("1s"));
+        let keys = "cluster: { nodes: 3 }\nliveness: { overtime: 1s }\n";
+        project.scenario(7, &[keys, &faults]);
+        let output = crate::support::squall(
+            project.path(),
+            &["run", "s.yaml", "--system", "system.yaml"],
+        );
+        let text = crate::support::text(&output.stdout);
+        assert_eq!(text.contains("INVALID"), code == 1, "{text}");
+        assert!(
+            text.contains("liveness") && parts.iter().all(|part| text.contains(part)),
+            "{text}"
+        );
+    }
 }
 
 #[test]

@@ -136,7 +136,7 @@ pub use entry_points::{
     RunOptions, RunSnapshot, run, run_branch, run_captured, run_recorded_template, run_to,
     run_to_with_stacks, run_with, run_with_traffic,
 };
-pub use faults::load_factor::LoadFactor;
+pub use faults::{load_factor::LoadFactor, progress_gate::awaited_steps};
 pub use finished::Run;
 pub use lifecycle::Lifecycle;
 pub use overrides::Overrides;

@@ -13,9 +13,11 @@ use crate::{
     lab::{change::Change, executor::Job, further_runs, simulate},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{Entry, EntryKind, LossStep, Notice, Observation, SimTime, stream};
+use squall_history::{
+    Entry, EntryKind, LossStep, NodeId, Notice, Observation, Party, SimTime, stream,
+};
 use squall_judge::{CURABLE, LOST_TOLERANCE, Verdict, check_history, describe_lost_tolerance};
-use squall_run::{NODE_IN_DOUBT, Run, Trial};
+use squall_run::{NODE_IN_DOUBT, Run, Trial, awaited_steps};
 use squall_scenario::Plan;
 use std::{ops::Range, time::Duration};
 
@@ -85,8 +87,24 @@ fn stuck_node(history: &[Entry]) -> Option<Curable> {
 /// Returns the times of the faults before which the nodes are checked, in the order of the reruns.
 fn moments(plan: &Plan, history: &[Entry], is_sampled: bool) -> Vec<SimTime> {
     let faults = service_faults(history);
-    let is_doubt = |entry: &&Entry| matches!(entry.what, EntryKind::Event { event, .. } if event == NODE_IN_DOUBT);
-    let doubts = history.iter().rev().filter(is_doubt).map(|entry| entry.t);
+    let steps = awaited_steps(plan);
+    let effects = history.iter().filter_map(|entry| match &entry.what {
+        EntryKind::Effect(effect) if steps.contains(&effect.fault.id) => Some((entry.t, effect)),
+        _ => None,
+    });
+    let effects = Vec::from_iter(effects);
+    // A node may wait for an operator. The many actions that a swarm draws for other nodes are no reason.
+    let is_on_its_own = |at: SimTime, node: Option<NodeId>| {
+        let node = node.filter(|_| plan.repeats_early_faults());
+        let mut later = effects.iter().filter(|(time, _)| *time >= at);
+        !later.any(|(_, effect)| node.is_none_or(|node| effect.concerns(Party::Node(node))))
+    };
+    let doubts = history.iter().rev().filter_map(|entry| match entry.what {
+        EntryKind::Event { event, node } if event == NODE_IN_DOUBT => {
+            is_on_its_own(entry.t, node).then_some(entry.t)
+        }
+        _ => None,
+    });
     let pauses = pauses(faults.clone(), plan.liveness.within)
         .into_iter()
         .rev();
@@ -98,7 +116,8 @@ fn moments(plan: &Plan, history: &[Entry], is_sampled: bool) -> Vec<SimTime> {
     }
     let mut rng = stream(plan.world_seed(), "restart to check before");
     if all.is_empty() && is_sampled && rng.ratio(1, SAMPLE) {
-        let restarts = later_stops(history, &faults);
+        let mut restarts = later_stops(history, &faults);
+        restarts.retain(|at| is_on_its_own(*at, None));
         all.extend((!restarts.is_empty()).then(|| *rng.pick(&restarts)));
     }
     all

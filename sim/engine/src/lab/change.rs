@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use squall_history::SimTime;
-use squall_run::{Branch, Exemption, Overrides, RunOptions, Trial};
+use squall_run::{Branch, Exemption, Overrides, Past, RunOptions, Trial};
 use squall_scenario::Plan;
 
 /// The way in which an experiment differs from its plan's own run. The two are identical until the
@@ -33,6 +33,12 @@ impl Change {
             clients_leave,
             trial: branch.trial.clone(),
         }
+    }
+
+    /// Returns the work of a run that is not charged. The many trials of one execution count as if
+    /// they had their checkpoint, whether or not they do.
+    pub(super) fn free_work(&self, past: &Past) -> u64 {
+        past.work_before(self.trial.start())
     }
 
     pub(crate) fn is_empty(&self) -> bool {

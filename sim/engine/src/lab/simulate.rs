@@ -75,7 +75,14 @@ pub(crate) fn monitored(
     let mut branch = change.branch(plan);
     branch.should_continue = monitor();
     branch.by_phases = by_phases;
-    let (run, past) = work::from_start(|| squall_run::run_branch(branch, pack.clone()))?;
+    let (run, past) = work::from_start_without(
+        || squall_run::run_branch(branch, pack.clone()),
+        |result| {
+            result
+                .as_ref()
+                .map_or(0, |(_, past)| change.free_work(past))
+        },
+    )?;
     if let Some(course) = clones.course(plan, change, &*pack) {
         clones.remember(course, past);
     }

@@ -87,10 +87,18 @@ pub(crate) fn shared<T>(procedure: impl FnOnce() -> T) -> T {
 
 /// Calls `simulate`, which runs a plan from its start, and charges that run.
 pub(crate) fn from_start<T>(simulate: impl FnOnce() -> T) -> T {
+    from_start_without(simulate, |_| 0)
+}
+
+/// Like [`from_start`], but leaves out the units that `free` returns for the result.
+pub(crate) fn from_start_without<T>(
+    simulate: impl FnOnce() -> T,
+    free: impl FnOnce(&T) -> u64,
+) -> T {
     take_run_work();
     let result = simulate();
     let work = take_run_work();
-    charge_run(work.setup + work.rest);
+    charge_run(work.setup + work.rest - free(&result));
     result
 }
 

@@ -48,6 +48,8 @@ pub struct Course {
     schedule: Schedule,
     /// The events that the run derives or counts for the plan.
     named: BTreeSet<Event>,
+    /// Those that steps wait for, whose calls are followed apart from any trigger.
+    waits: BTreeSet<Event>,
     /// Those that wake the scheduler.
     awaited: BTreeSet<Event>,
     /// The patterns of the contents and of the names that survive a power loss.
@@ -65,6 +67,9 @@ impl Course {
             frame: frame(branch),
             schedule: Schedule::of(plan),
             named: plan.named_events().collect_set(),
+            waits: (plan.steps().iter())
+                .filter_map(|step| Some(step.wait?.event))
+                .collect_set(),
             awaited: plan.awaited_events().collect_set(),
             surviving: [
                 plan.what_if().contents.clone(),
@@ -85,7 +90,10 @@ impl Course {
     /// this `past`, as far as that goes.
     pub fn first_change(&self, past: &Past, other: &Course) -> SimTime {
         // Nothing has followed an event that this course does not name.
-        if self.frame != other.frame || !other.named.is_subset(&self.named) {
+        if self.frame != other.frame
+            || !other.named.is_subset(&self.named)
+            || !other.waits.is_subset(&self.waits)
+        {
             return START;
         }
         let awaited = self.awaited.symmetric_difference(&other.awaited);

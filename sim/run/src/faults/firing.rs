@@ -556,8 +556,8 @@ impl<'r> Faults<'r> {
         if !self.overlaps.should_apply(firing, &effect, incarnation) {
             return;
         }
-        if let Some(Party::Node(_)) = stopped_party(&effect) {
-            doubts::record(self.interpreter);
+        if let Some(Party::Node(node)) = stopped_party(&effect) {
+            doubts::record(self.interpreter, Some(node));
         }
         if let Effect::Stop { node, .. } = effect {
             self.graces.begin(self.interpreter, firing, node);
@@ -727,7 +727,7 @@ impl<'r> Faults<'r> {
                 .push((context.now(), fault.clone(), view.subject));
         }
         if fault.fault.info().family != Family::Load {
-            doubts::record(self.interpreter);
+            doubts::record(self.interpreter, None);
         }
         let mut effects = fault.fault.effects(view);
         let bound = (fault.bind.as_ref())

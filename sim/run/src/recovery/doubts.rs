@@ -1,7 +1,7 @@
 //! Notices nodes that may be stuck, before a fault can cure them.
 //!
-//! A node is in doubt if it has not become ready within a failover although nothing hinders it, or if
-//! it has *lapsed*: it keeps receiving from its peers, but has stopped replying to them, or has stopped
+//! A node is in doubt if it has not become ready within a failover, and is not hindered or is about
+//! to be stopped. It is also in doubt if it has *lapsed*: it keeps receiving from its peers, but has stopped replying to them, or has stopped
 //! syncing while they do. Only what the node did regularly before the first fault can lapse.
 //!
 //! A doubt decides nothing. The engine ends the faults there in another run, which checks the nodes.
@@ -29,8 +29,8 @@ const LAPSE_MIN: Duration = Duration::from_millis(300);
 /// The time after a message from a peer in which a node counts as connected.
 const CONNECTED_FOR: Duration = Duration::from_millis(250);
 
-/// A habit is regular if the node has used at least one in this many occasions.
-const OCCASIONS_PER_USE: u64 = 8;
+/// A habit is regular if the node has used at least one in this many occasions for each peer.
+const OCCASIONS_PER_USE: u64 = 4;
 
 /// One thing that a node does in response to its peers.
 #[derive(Clone, Copy, Default)]
@@ -168,8 +168,8 @@ pub(crate) fn is_lapsing(context: &RunContext, node: NodeId) -> bool {
     })
 }
 
-/// Records each new doubt. Call this just before a fault takes effect.
-pub(crate) fn record(interpreter: &Interpreter) {
+/// Records each new doubt. Call this just before a fault takes effect, and before it is `stopping` a node.
+pub(crate) fn record(interpreter: &Interpreter, stopping: Option<NodeId>) {
     let (context, membership) = (&*interpreter.context, &interpreter.membership);
     let Some(doubts) = &context.doubts else {
         return;
@@ -179,8 +179,9 @@ pub(crate) fn record(interpreter: &Interpreter) {
     let is_running = |id: &NodeId| machine.is_running(machine.node(*id));
     let (now, is_cut) = machine.now_and_cut();
     let is_unhindered = !is_cut && members.iter().all(is_running);
+    let peers = u64::from(context.plan.nodes() - 1);
     for id in members {
-        let is_overdue = is_unhindered
+        let is_overdue = (is_unhindered || stopping == Some(id))
             && membership.is_starting(id)
             && now.since(membership.state(id).booted_at) >= context.plan.slowest_failover();
         let is_active = is_running(&id) && !machine.is_paused(machine.node(id));
@@ -190,7 +191,8 @@ pub(crate) fn record(interpreter: &Interpreter) {
         let mut is_new =
             is_active && is_overdue && std::mem::replace(&mut node.unready_boot, boot) != boot;
         for habit in [&mut node.replies, &mut node.syncs] {
-            let is_regular = habit.uses > 0 && habit.uses * OCCASIONS_PER_USE >= habit.occasions;
+            let is_regular =
+                habit.uses > 0 && habit.uses * OCCASIONS_PER_USE * peers >= habit.occasions;
             habit.is_regular.get_or_insert(is_regular);
             if !is_active {
                 habit.forget_lapse();

@@ -20,12 +20,18 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Waits until the nodes that have exited by themselves stay up, or the deadline passes. A restart
 /// loop that faults excused at first then has time to show.
 async fn await_stable_processes(context: &RunContext, membership: &Membership, deadline: SimTime) {
+    let healed = context.recorder.inspect(|history| {
+        let heal = history
+            .iter()
+            .rfind(|entry| matches!(entry.what, EntryKind::Healed { .. }));
+        heal.map_or(context.now(), |entry| entry.t)
+    });
     let stable_at = |id| {
         let state = membership.state(id);
         let since = if state.awaits_restart {
             context.now()
         } else {
-            state.booted_at
+            state.booted_at.max(healed)
         };
         state.has_exited.then(|| since + PROCESS_STABLE_AFTER)
     };

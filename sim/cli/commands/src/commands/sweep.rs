@@ -82,6 +82,11 @@ pub(crate) fn parse_memory_limit(text: &str) -> Result<u64, String> {
 }
 
 impl Args {
+    /// Returns whether the seeds to list are a part of all, which must then be counted.
+    fn counts_seeds(&self) -> bool {
+        self.seeds.has_count() || self.search.shard.is_some()
+    }
+
     fn selection(&self) -> Result<Selection, Error> {
         Ok(Selection {
             paths: self.paths.clone(),
@@ -146,7 +151,13 @@ pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Res
             None => {
                 let (selection, options) = (args.selection()?, args.options());
                 let sweep = if args.dry_run {
-                    PreparedSweep::unmeasured(&selection, &options, systems, &on_event)?
+                    PreparedSweep::unmeasured(
+                        args.counts_seeds(),
+                        &selection,
+                        &options,
+                        systems,
+                        &on_event,
+                    )?
                 } else {
                     PreparedSweep::new(&selection, &options, systems, &on_event)?
                 };
@@ -180,7 +191,7 @@ pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Res
         if args.dry_run {
             for selected in sweep.scenarios() {
                 let file = CommandLine::quote(&selected.file.0);
-                let seeds = if !args.seeds.has_count() && sweep.is_enumerated(&selected.scenario) {
+                let seeds = if !args.counts_seeds() && sweep.is_enumerated(&selected.scenario) {
                     "all".to_string()
                 } else {
                     selected.seeds.to_string()

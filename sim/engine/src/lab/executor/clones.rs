@@ -38,7 +38,7 @@ use std::{
     time::Duration,
 };
 use template::Template;
-use tree::{Trace, Tree, next_parting};
+use tree::{NEW_CHECKPOINTS_MAX, Trace, Tree, next_parting};
 
 /// The most frozen simulations that are kept, however small they are.
 const FROZEN_MAX: usize = 24;
@@ -118,6 +118,8 @@ struct Pool {
     idle: Vec<Tree>,
     /// The latest runs, the oldest first.
     traces: VecDeque<Arc<Trace>>,
+    /// True if the latest run has left a checkpoint for which no room was made.
+    has_parked: bool,
     /// The number of runs so far.
     runs: u64,
     /// The most bytes that the programs of a run have used, and the limit on those of all.
@@ -132,13 +134,13 @@ struct Pool {
 }
 
 impl Pool {
-    /// Ends idle simulations, the stalest first, until another one and its clone fit. Returns whether
-    /// they do.
-    fn make_room(&mut self) -> bool {
+    /// Ends idle simulations, the stalest first, until this number of `copies` of a cluster fit. Returns
+    /// whether they do.
+    fn make_room(&mut self, copies: u64) -> bool {
         let limit = self
             .memory_limit
             .unwrap_or(DEFAULT_MEMORY * self.busy.len().max(1) as u64);
-        let room = limit.saturating_sub(2 * self.run_memory);
+        let room = limit.saturating_sub(copies * self.run_memory);
         while self.idle.iter().map(Tree::size).sum::<usize>() >= FROZEN_MAX || uses_more_than(room)
         {
             let trees = self.idle.iter().enumerate();
@@ -256,8 +258,11 @@ impl Clones {
             return Err(NotCloned::Impossible);
         }
         let mut tree = self.acquire(&key, plan, pack, is_probe);
-        if parts_late && !self.make_room(tree.as_mut().ok()) {
+        let was_parked = std::mem::take(&mut self.pool().has_parked);
+        if parts_late && !self.make_room(tree.as_mut().ok(), 1 + NEW_CHECKPOINTS_MAX as u64) {
             earlier.clear();
+        } else if was_parked {
+            self.make_room(tree.as_mut().ok(), 1);
         }
         let serial = self.pool().runs;
         let (result, took) = timed(|| match &mut tree {
@@ -271,9 +276,7 @@ impl Clones {
                 NotCloned::Impossible
             }
         })?;
-        // The many trials of one execution are charged as if they had their checkpoint.
-        let shared = cloned.past.work_before(request.change.trial.start());
-        work::charge_run(cloned.work.rest - shared);
+        work::charge_run(cloned.work.rest - request.change.free_work(&cloned.past));
         if let Some(course) = own_course {
             self.remember(course, std::mem::take(&mut cloned.past));
         }
@@ -308,7 +311,8 @@ impl Clones {
             pool = self.pool();
         }
         pool.booting += 1;
-        pool.make_room();
+        // The template and its clone.
+        pool.make_room(2);
         drop(pool);
         let (template, took) = timed(|| match self.why_disabled() {
             Some(reason) => Err(Failure::Impossible(reason.to_string())),
@@ -320,14 +324,14 @@ impl Clones {
         Ok(Tree::new(key.to_string(), template?))
     }
 
-    /// Makes room for a checkpoint in `tree`, and returns whether there is some.
-    fn make_room(&self, tree: Option<&mut Tree>) -> bool {
+    /// Like [`Pool::make_room`], but also ends checkpoints of `tree`, which is in use.
+    fn make_room(&self, tree: Option<&mut Tree>, copies: u64) -> bool {
         let Some(tree) = tree else { return false };
         while tree.size() > FROZEN_MAX / 2 {
             tree.prune();
         }
         loop {
-            if self.pool().make_room() {
+            if self.pool().make_room(copies) {
                 return true;
             } else if !tree.prune() {
                 return false;
@@ -345,6 +349,7 @@ impl Clones {
     ) {
         let mut pool = self.pool();
         pool.run_time += took;
+        pool.has_parked |= matches!(result, Err(Failure::Parked(_)));
         pool.run_memory = pool
             .run_memory
             .max(result.map_or(0, |cloned| cloned.memory));

@@ -66,11 +66,13 @@ pub struct PreparedSweep {
     enumerated: Vec<String>,
 }
 
-/// Whether preparing a sweep runs its probes.
+/// The scenarios whose probes run when a sweep is prepared.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Probes {
-    Run,
-    Skip,
+    All,
+    /// Those whose number of seeds depends on them.
+    Enumerated,
+    None,
 }
 
 /// The runs of a sweep, and its manifest with the seeds that were added.
@@ -89,12 +91,14 @@ impl PreparedSweep {
     ) -> Result<PreparedSweep, Error> {
         let files = selection.files(&options.reports, systems, on_event)?;
         let manifest = Manifest::new(&files, selection)?;
-        PreparedSweep::prepare(manifest, None, options, systems, Probes::Run)
+        PreparedSweep::prepare(manifest, None, options, systems, Probes::All)
     }
 
-    /// Like [`PreparedSweep::new`], but simulates nothing. The result is only fit to list its
+    /// Like [`PreparedSweep::new`], but runs only the probes that count the seeds of
+    /// [enumerated](Self::is_enumerated) scenarios, and those only if it `counts_seeds`. The result is only fit to list its
     /// [`scenarios`](PreparedSweep::scenarios), because their plans would lack the results of probes.
     pub fn unmeasured(
+        counts_seeds: bool,
         selection: &Selection,
         options: &SweepOptions,
         systems: &Systems,
@@ -102,7 +106,12 @@ impl PreparedSweep {
     ) -> Result<PreparedSweep, Error> {
         let files = selection.files(&options.reports, systems, on_event)?;
         let manifest = Manifest::new(&files, selection)?;
-        PreparedSweep::prepare(manifest, None, options, systems, Probes::Skip)
+        let probes = if counts_seeds {
+            Probes::Enumerated
+        } else {
+            Probes::None
+        };
+        PreparedSweep::prepare(manifest, None, options, systems, probes)
     }
 
     /// Prepares to continue the sweep in `dir`, such as `reports/latest`.
@@ -120,7 +129,7 @@ impl PreparedSweep {
             Err(_) => dir.to_path_buf(),
         };
         let manifest = Manifest::read_for_resume(&dir)?;
-        PreparedSweep::prepare(manifest, Some(dir), options, systems, Probes::Run)
+        PreparedSweep::prepare(manifest, Some(dir), options, systems, Probes::All)
     }
 
     fn prepare(
@@ -164,7 +173,11 @@ impl PreparedSweep {
                 entry.seed_count = stored.seed_count;
                 entry.feedback = stored.feedback;
                 entry.extra_seeds = std::mem::take(&mut stored.extra_seeds);
-            } else if entry.plan.is_none() && probes == Probes::Run {
+            } else if entry.plan.is_none()
+                && (probes == Probes::All
+                    || (probes == Probes::Enumerated
+                        && enumerated.contains(&entry.expected.scenario)))
+            {
                 let loaded = dry_runs.load(&entry.path, &[], systems)?;
                 entry.measurements = loaded.scenario.measurements();
             }

@@ -34,6 +34,7 @@ use crate::{
     clock::unix_ms,
     diagnose::cause::{Bill, Stage},
     guard::regression,
+    lab::budget::round_cpu_s,
     plural::plural,
 };
 use parking::Parking;
@@ -272,7 +273,7 @@ impl Runner<'_> {
         }
         if let Some(run) = self
             .next_run(state)?
-            .or_else(|| state.continue_parked_run())
+            .or_else(|| self.continue_parked_run(state))
         {
             return Ok(Some(run));
         } else if state.has_parked_runs() {
@@ -527,7 +528,7 @@ impl Runner<'_> {
         arrived: Arrived,
     ) -> Result<Option<Step>, Error> {
         let Finished {
-            record,
+            mut record,
             request,
             bill,
         } = match arrived {
@@ -551,6 +552,9 @@ impl Runner<'_> {
                 return Ok(None);
             }
         };
+        if let Some(earlier_s) = state.parking.cpu_s.remove(&index) {
+            record.cpu_s = round_cpu_s(record.cpu_s + earlier_s);
+        }
         state.is_at_end |= index + 1 == self.runs.len();
         self.add_record(state, record, &request, bill)
             .map(|()| None)

@@ -38,9 +38,11 @@ pub(super) fn refute(calls: &[CallOf<AppendKv>]) -> Option<Refutation> {
     }
     let involved = found.calls.iter().map(|call| &calls[*call]);
     let returned = involved.clone().filter(|call| call.returned != NEVER);
+    // Only a get has a response that can be impossible.
+    let rank = |call: &&CallOf<AppendKv>| (matches!(call.input, AppendKvOp::Get), call.returned);
     Some(Refutation {
         calls: involved.map(|call| call.id).collect(),
-        call: returned.max_by_key(|call| call.returned)?.id,
+        call: returned.max_by_key(rank)?.id,
         possible: String::new(),
         why: found.why,
         minimal: true,

@@ -48,7 +48,7 @@ type Values<'c> = FxHashMap<&'c [u8], Writers<usize>>;
 pub(super) struct Divider<'c> {
     puts: Values<'c>,
     appends: Values<'c>,
-    longest_put: usize,
+    put_lengths: BTreeSet<usize>,
     append_lengths: Vec<usize>,
     previous: &'c [u8],
     /// The last piece of each prefix of `previous`, by its length.
@@ -75,7 +75,7 @@ impl<'c> Divider<'c> {
             Writers::Unique(Piece::Initial)
         };
         Divider {
-            longest_put: puts.keys().map(|value| value.len()).max().unwrap_or(0),
+            put_lengths: puts.keys().map(|value| value.len()).collect(),
             append_lengths: Vec::from_iter(lengths),
             puts,
             appends,
@@ -125,7 +125,7 @@ impl<'c> Divider<'c> {
             Some(Writers::Ambiguous) => Writers::Ambiguous,
         };
         let mut found = Writers::Impossible;
-        if prefix.len() <= self.longest_put {
+        if self.put_lengths.contains(&prefix.len()) {
             found = find(&self.puts, prefix, &Piece::Put);
         }
         let lengths = self.append_lengths.iter();

@@ -81,7 +81,7 @@ fn family(fault: &PlannedFault) -> Option<Family> {
 }
 
 /// Returns the ids of the plan's administrative steps, for which the service may wait.
-pub(crate) fn awaited_steps(plan: &Plan) -> BTreeSet<String> {
+pub fn awaited_steps(plan: &Plan) -> BTreeSet<String> {
     let faults = plan.planned_faults().iter();
     let steps =
         faults.filter(|fault| matches!(family(fault), Some(Family::Admin | Family::Membership)));

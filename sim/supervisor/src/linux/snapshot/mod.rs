@@ -224,9 +224,10 @@ impl Snapshot {
 
     /// Brings the programs and their shared memory into the state from which a clone starts.
     fn reset(&mut self) -> io::Result<()> {
+        // Even before the first fork, the clone of another template may have run.
+        self.backups.iter().try_for_each(Backup::restore)?;
         if let Some(prepared) = self.prepared.clone() {
-            prepared.map_err(io::Error::other)?;
-            return self.backups.iter().try_for_each(Backup::restore);
+            return prepared.map_err(io::Error::other);
         }
         let result = self.prepare().map_err(|error| error.to_string());
         self.prepared = Some(result.clone());

@@ -18,7 +18,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 const SAVING_MIN: u64 = 2_000;
 
 /// The most checkpoints that one run leaves.
-const NEW_CHECKPOINTS_MAX: usize = 2;
+pub(super) const NEW_CHECKPOINTS_MAX: usize = 2;
 
 /// A run so far.
 pub(super) struct Trace {
@@ -48,6 +48,8 @@ struct Checkpoint {
     peer: Peer,
     parent: Place,
     last_use: u64,
+    /// True if it exists only until its own run has finished.
+    is_parked: bool,
 }
 
 /// The id of a checkpoint, or `None` for the template.
@@ -118,14 +120,16 @@ impl Tree {
                     (Ok(Ending::Paused(past, own_cpu)), Some(course)) => {
                         let course = course.clone();
                         let done = past.work_before(SimTime::MAX);
+                        let is_parked = work.is_some_and(|limit| done >= limit);
                         let checkpoint = Checkpoint {
+                            is_parked,
                             trace: Trace { course, past },
                             peer,
                             parent: place,
                             last_use: serial,
                         };
                         self.checkpoints.insert(id, checkpoint);
-                        if work.is_some_and(|limit| done >= limit) {
+                        if is_parked {
                             return Err(Failure::Parked(done));
                         }
                         place = Some(id);
@@ -148,6 +152,10 @@ impl Tree {
                 self.charged = cloned.work.setup;
                 cloned.run.cpu += cpu;
                 cloned.start = start;
+                let mut ancestors = self.lineage(place).into_iter().flatten();
+                if let Some(id) = ancestors.rfind(|id| self.checkpoints[id].is_parked) {
+                    self.remove(id);
+                }
                 return Ok(*cloned);
             }
             // A monitor stops only a run that has come from another one's checkpoint.

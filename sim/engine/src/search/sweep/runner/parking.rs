@@ -9,7 +9,7 @@ use super::{
     step::{Paused, Step},
 };
 use crate::{lab::account::Purpose, search::sweep::event::SweepEvent};
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 /// The most runs that a sweep parks, which bounds the time by which they exceed its budget.
 const PARKED_MAX: usize = 2;
@@ -24,6 +24,8 @@ pub(super) struct Parking {
     /// The index of the one that has continued, until it is recorded.
     pub(super) continued: Option<usize>,
     count: usize,
+    /// The CPU-seconds that each paused run has used, by its index.
+    pub(super) cpu_s: BTreeMap<usize, f64>,
 }
 
 impl State {
@@ -35,24 +37,32 @@ impl State {
         );
         may_continue && (self.parking.continued.is_some() || !self.parking.waiting.is_empty())
     }
-
-    /// Continues a parked run, if no other seed is left.
-    pub(super) fn continue_parked_run(&mut self) -> Option<Work> {
-        let has_no_seeds = self.execution.stop.is_some() || self.indexes.is_empty();
-        if !(has_no_seeds && self.queue.is_empty() && self.has_parked_runs()) {
-            return None;
-        }
-        let (index, seed) = self.parking.waiting.pop_front()?;
-        self.parking.continued = Some(index);
-        Some(Work::Run(self.queue.join(), index, Step::Start(seed, None)))
-    }
 }
 
 impl Runner<'_> {
+    /// Continues a parked run, if no other seed is left.
+    pub(super) fn continue_parked_run(&self, state: &mut State) -> Option<Work> {
+        let has_no_seeds = state.execution.stop.is_some() || state.indexes.is_empty();
+        if !(has_no_seeds && state.queue.is_empty() && state.has_parked_runs()) {
+            return None;
+        } else if self.failures(&state.execution.log) >= self.settings.max_fail {
+            state.execution.stop = Some(StopReason::MaxFailures);
+            return None;
+        }
+        let (index, seed) = state.parking.waiting.pop_front()?;
+        state.parking.continued = Some(index);
+        Some(Work::Run(
+            state.queue.join(),
+            index,
+            Step::Start(seed, None),
+        ))
+    }
+
     /// Parks the run at `index`, or returns the step that continues it.
     pub(super) fn park(&self, state: &mut State, index: usize, paused: Paused) -> Option<Step> {
         let Paused { seed, work, bill } = paused;
         let ledger = &self.launcher.causes;
+        *state.parking.cpu_s.entry(index).or_default() += bill.account.total().cpu_s;
         // Its work is counted when it ends.
         ledger.pay(bill);
         let earlier = state.execution.log.sweep.seeds_run() as u64;
