@@ -38,6 +38,65 @@ faults:
     }
 }
 
+/// Returns the results of the only sweep in `reports`.
+fn records(project: &Project, reports: &str) -> Vec<RunResult> {
+    let files = crate::support::files_below(&project.path().join(reports).join("runs"));
+    let file = files.iter().find(|file| file.ends_with("records.jsonl"));
+    let lines = std::fs::read_to_string(file.unwrap()).unwrap();
+    Vec::from_iter(lines.lines().flat_map(serde_json::from_str::<RunResult>))
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_doubt_costs_less_than_a_second_run_with_or_without_its_checkpoint() {
+    let scenario = "cluster: { nodes: 3 }
+workloads: [register: { clients: 1, keys: 1, think: 60ms }]
+faults:
+  - { at: 8s, partition: { isolate: n3, for: 700ms } }
+  - { at: 9500ms, restart: { target: all } }";
+    let sweep = |behavior: &str, clones: &str| {
+        let project = project(behavior, "setup: []");
+        project.scenario(10, &[scenario]);
+        let line = "sweep s.yaml --system system.yaml --count 1 --recheck 0% --reports r";
+        let mut command = crate::support::command(crate::support::binary());
+        command
+            .current_dir(project.path())
+            .env("SQUALL_CLONES", clones);
+        crate::support::expect_exit(&command.args(line.split(' ')).output().unwrap(), 0);
+        let record = records(&project, "r").remove(0);
+        let doubts = record.events.get("node-in-doubt").copied();
+        (doubts, record.work, record.digest)
+    };
+    let (doubts, usual, _) = sweep("correct", "1");
+    assert_eq!(doubts, None);
+    let cloned = sweep("silent-for-a-while", "1");
+    assert_eq!(cloned, sweep("silent-for-a-while", "0"));
+    let (doubts, work, _) = cloned;
+    assert_eq!(doubts, Some(1));
+    assert!(
+        (usual..usual * 3 / 2).contains(&work),
+        "{work} after {usual}"
+    );
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn only_a_lasting_crash_ends_the_overtime() {
+    let scenario = "cluster: { nodes: 3 }
+workloads: [register: { clients: 1, keys: 1, think: 60ms }]
+faults: [{ at: 1s, kill: { target: n1 } }]\n";
+    let expects = "expect: { violation: liveness }";
+    for (behavior, keys, code, part) in [
+        ("cannot-restart", "", 1, "was not served within 10s"),
+        ("cannot-restart", expects, 0, "was not served within 190s"),
+        ("restarts-slowly", "", 0, "recovered-late"),
+    ] {
+        let project = project(behavior, "setup: []");
+        project.scenario(2, &[scenario, keys]);
+        project.expect("run s.yaml --system system.yaml --json", code, &[part]);
+    }
+}
+
 #[test]
 #[ignore = "slow; CI runs it"]
 fn a_restart_of_an_unready_node_does_not_hide_it() {
@@ -92,10 +151,7 @@ fn a_long_run_is_finished_after_the_other_seeds_with_its_usual_result() {
         let line =
             format!("sweep all --system system.yaml --count 1 --recheck 0% --reports {reports}");
         project.expect(&format!("{line} {options}"), 0, &["3 passed"]);
-        let files = crate::support::files_below(&project.path().join(reports).join("runs"));
-        let file = files.iter().find(|file| file.ends_with("records.jsonl"));
-        let lines = std::fs::read_to_string(file.unwrap()).unwrap();
-        let records = lines.lines().flat_map(serde_json::from_str::<RunResult>);
+        let records = records(&project, reports).into_iter();
         Vec::from_iter(records.map(|record| (record.scenario, record.digest, record.work)))
     };
     let mut expected = sweep("plain", "--jobs 1");

@@ -612,7 +612,12 @@ const COMMENTS_MAY_NAME_A_SERVICE: &[&str] = &[
 ];
 
 /// The directories of code that is written for one service.
-const SERVICE_DIRS: &[&str] = &["cluster-under-test/", "sim/packs/etcd/", "sim/examples/"];
+const SERVICE_DIRS: &[&str] = &[
+    "cluster-under-test/",
+    "sim/packs/etcd/",
+    "sim/examples/",
+    "sim/xtask/src/bin/floor/",
+];
 
 fn names_a_service(line: &str) -> bool {
     // Split camel case, so that `LeaseOp` matches `lease`.

@@ -87,8 +87,8 @@ pub use failing_writes::{failing_writes, frequent_errors};
 pub use finding::Finding;
 pub use leadership::{Elections, LEADERSHIP_DUE};
 pub use liveness::{
-    DELIVERED_LATE, FINAL_READ_FAILED, FINAL_STATE_MISSING, OVERLOADED, RECOVERED_LATE,
-    is_rejection, unreadable::FAULT_FREE,
+    DELIVERED_LATE, FINAL_READ_FAILED, FINAL_STATE_MISSING, OVERLOADED, OVERTIME_ENDED,
+    RECOVERED_LATE, is_rejection, unreadable::FAULT_FREE,
 };
 pub use log_index_map::LogIndexMap;
 pub use model::{check_linearizable, check_linearizable_with, without_minimization};

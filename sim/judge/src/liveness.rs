@@ -42,6 +42,13 @@ pub const RECOVERED_LATE: Event = Event::custom(&EventKind {
     about: "the service recovered, but only after `liveness.within`",
 });
 
+/// The event with which a run that has already failed gives up the rest of `liveness.overtime`.
+pub const OVERTIME_ENDED: Event = Event::custom(&EventKind {
+    name: "overtime-ended",
+    subject: None,
+    about: "a node had crashed after the faults and was still down, so the run stopped waiting",
+});
+
 /// The event recorded when the final reads find the last missing write in `liveness.overtime`.
 pub const DELIVERED_LATE: Event = Event::custom(&EventKind {
     name: "delivered-late",
@@ -113,6 +120,9 @@ fn check_recovery(view: &View<'_>) -> Verdict {
         );
     };
     let last = last_disturbance(view, healed);
+    let is_early_end = |what: &EntryKind| matches!(what, EntryKind::Event { event, .. } if *event == OVERTIME_ENDED);
+    let ended = view.entries().find(|(_, entry)| is_early_end(&entry.what));
+    let within = ended.map_or(within, |(_, entry)| within.min(entry.t.since(last)));
     let deadline = last + within;
     let ops = view.ops();
     if let Some(verdict) = unserved_command(view, last, within) {

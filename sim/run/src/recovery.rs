@@ -5,6 +5,7 @@ pub(crate) mod doubts;
 pub(crate) mod error_level;
 pub(crate) mod graceful;
 pub(crate) mod heal;
+mod lasting_crash;
 pub(crate) mod leadership;
 pub(crate) mod load_meter;
 pub(crate) mod loss;

@@ -65,20 +65,23 @@ int main(int argc, char **argv) {
     pthread_create(&thread, NULL, beat, NULL);
     int file = open("state", O_RDONLY);
     if (file >= 0 && (read(file, &state, sizeof state) < 0 || close(file))) return 1;
+    if (file >= 0 && is_first && IS("cannot-restart")) abort();
+    if (file >= 0 && is_first && IS("restarts-slowly")) sleep(30);
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(80)};
     socklen_t size = sizeof address;
     int listener = socket(AF_INET, SOCK_STREAM, 0), peers = socket(AF_INET, SOCK_DGRAM, 0);
     setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     if (bind(listener, (void *)&address, size) || listen(listener, 16) || bind(peers, (void *)&address, size)) return 1;
     signal(SIGPIPE, SIG_IGN);
-    for (long heard = 0, sent = 0;;) {
+    for (long heard = 0, sent = 0, missed_at = 0;;) {
         struct pollfd ready[] = {{peers, POLLIN}, {listener, POLLIN}};
         if (is_first && now_ms() >= sent + 40) broadcast(peers, nodes), sent = now_ms();
         if (poll(ready, 2, 40) <= 0) continue;
         struct state sent_state;
         if (ready[0].revents && recvfrom(peers, &sent_state, sizeof state, 0, (void *)&address, &size) > 0 && !is_first) {
             // The bugs: a follower that has missed heartbeats never works again, until it restarts.
-            has_missed |= heard && now_ms() > heard + 500;
+            if (heard && now_ms() > heard + 500) has_missed = 1, missed_at = now_ms();
+            if (has_missed && IS("silent-for-a-while") && now_ms() < missed_at + 1000) { heard = now_ms(); continue; }
             heard = now_ms();
             if (has_missed && IS("goes-silent")) continue;
             if (sent_state.version != state.version && !(has_missed && IS("stores-nothing"))) state = sent_state, save();

@@ -14,9 +14,12 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{
-    Entry, EntryKind, LossStep, NodeId, Notice, Observation, Party, SimTime, stream,
+    Entry, EntryKind, LossStep, NodeId, Notice, Observation, Party, SimTime, View, stream,
 };
-use squall_judge::{CURABLE, LOST_TOLERANCE, Verdict, check_history, describe_lost_tolerance};
+use squall_judge::{
+    CURABLE, LOST_TOLERANCE, Verdict, check_all, check_history, describe_lost_tolerance,
+    without_minimization,
+};
 use squall_run::{NODE_IN_DOUBT, Run, Trial, awaited_steps};
 use squall_scenario::Plan;
 use std::{ops::Range, time::Duration};
@@ -93,11 +96,16 @@ fn moments(plan: &Plan, history: &[Entry], is_sampled: bool) -> Vec<SimTime> {
         _ => None,
     });
     let effects = Vec::from_iter(effects);
-    // A node may wait for an operator. The many actions that a swarm draws for other nodes are no reason.
+    // A node may wait for an operator. The many actions that a swarm draws for other nodes, or for much
+    // later, are no reason.
     let is_on_its_own = |at: SimTime, node: Option<NodeId>| {
         let node = node.filter(|_| plan.repeats_early_faults());
         let mut later = effects.iter().filter(|(time, _)| *time >= at);
-        !later.any(|(_, effect)| node.is_none_or(|node| effect.concerns(Party::Node(node))))
+        !later.any(|(time, effect)| {
+            node.is_none_or(|node| {
+                effect.concerns(Party::Node(node)) && time.since(at) < plan.liveness.within
+            })
+        })
     };
     let doubts = history.iter().rev().filter_map(|entry| match entry.what {
         EntryKind::Event { event, node } if event == NODE_IN_DOUBT => {
@@ -159,10 +167,18 @@ pub(crate) fn decide(
     if !(is_checked && has_ended) || plan.nodes() == 1 || change.trial != Trial::default() {
         return Ok(());
     }
-    let is_sampled = systems.get(&plan.system)?.runs_binaries();
-    let all = moments(plan, &run.history, is_sampled);
+    let pack = systems.get(&plan.system)?;
+    let mut all = moments(plan, &run.history, pack.runs_binaries());
     if all.is_empty() || stuck_node(&run.history).is_some() {
         return Ok(());
+    }
+    let view = View::new(&run.history);
+    let verdicts = || without_minimization(|| check_all(&view, &plan.checkers, pack.checkers()));
+    let is_violated = |(_, verdict): &(_, Verdict)| matches!(verdict, Verdict::Invalid(_));
+    if pack.runs_binaries() && verdicts().iter().any(is_violated) {
+        // The verdict is certain. Only the checks that a plan can ask for, with a pause, remain.
+        let asked = pauses(service_faults(&run.history), plan.liveness.within);
+        all.retain(|moment| asked.iter().any(|pause| pause.end == *moment));
     }
     for moment in all {
         let at = SimTime(moment.0.saturating_sub(LEAD.as_nanos() as u64));

@@ -7,6 +7,7 @@
 pub(crate) mod clones;
 pub(crate) mod entry;
 pub(crate) mod limits;
+mod memory;
 mod pool;
 mod protocol;
 mod serve;

@@ -13,7 +13,8 @@ pub struct Branch {
     pub overrides: Overrides,
     /// A function that can stop the run early, as in [`RunOptions`](crate::RunOptions).
     pub should_continue: Option<ContinueFn>,
-    /// If true, that function is called only when all faults end, and before the final reads.
+    /// If true, that function is called only when all faults end, a few times during the recovery of
+    /// binaries, and before the final reads.
     pub by_phases: bool,
     /// The time at which to stop the run.
     pub until: Option<SimTime>,

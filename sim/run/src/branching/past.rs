@@ -7,6 +7,10 @@ use std::collections::BTreeMap;
 /// The least work between two samples of it.
 const WORK_SAMPLE: u64 = 256;
 
+/// The most doubts that are worth a checkpoint, and the work that must precede each of them.
+const DOUBTS_MAX: usize = 2;
+const DOUBT_SPACING: u64 = 6_000;
+
 /// What a run has used of its plan, apart from the parts that have a fixed time.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Past {
@@ -29,6 +33,8 @@ pub struct Past {
     pub(crate) power_loss: Option<SimTime>,
     /// The start of the trials of the loss of nodes.
     pub(crate) loss_trials: Option<SimTime>,
+    /// The ticks at which a node began to look stuck.
+    doubts: Vec<SimTime>,
     /// The work up to some ticks, including that of the setup phase.
     work: Vec<(SimTime, u64)>,
 }
@@ -41,6 +47,21 @@ impl Past {
             [(_, first), .., (_, last)] => last - first,
             _ => 0,
         }
+    }
+
+    /// Returns the latest of the few ticks before `time` at which a node began to look stuck.
+    pub fn doubt_before(&self, time: SimTime) -> Option<SimTime> {
+        self.doubts.iter().copied().rfind(|at| *at < time)
+    }
+
+    /// Notes such a tick, and returns whether it is worth a checkpoint.
+    pub(crate) fn note_doubt(&mut self, at: SimTime) -> bool {
+        let earlier = self.doubts.last().map_or(0, |at| self.work_before(*at));
+        let is_wanted = self.closed.is_none()
+            && self.doubts.len() < DOUBTS_MAX
+            && self.work_before(at) >= earlier + DOUBT_SPACING;
+        self.doubts.extend(is_wanted.then_some(at));
+        is_wanted
     }
 
     pub(crate) fn note_work(&mut self, at: SimTime, total: u64) {

@@ -333,14 +333,17 @@ impl Director {
         let overdue = || (!healer.overtime().is_zero()).then(|| healer.recovery_due(healed));
         driver.thin_after(overdue().filter(|_| may_thin));
         loop {
-            self.wait(&driver, deadline, || driver.has_recovered())
-                .await;
-            // A node that had to be restarted after the heal gets the full recovery time again.
-            let later = healer.recovery_deadline(healed);
-            if driver.has_recovered() || later <= deadline {
+            let review = healer.next_review(healed).min(deadline);
+            self.wait(&driver, review, || driver.has_recovered()).await;
+            if driver.has_recovered() {
                 break;
             }
-            deadline = later;
+            let has_given_up = healer.gives_up(healed);
+            // A node that had to be restarted after the heal gets the full recovery time again.
+            deadline = healer.recovery_deadline(healed);
+            if has_given_up || deadline <= review {
+                break;
+            }
         }
         healer.note_overload();
         if driver.has_recovered() {
@@ -406,6 +409,7 @@ impl Director {
             healer
                 .recovery_deadline(healed)
                 .max(context.now() + timeouts::settling(&context.plan)),
+            &|| healer.gives_up(healed),
         )
         .await;
         if replicas == Replicas::Settled {

@@ -45,7 +45,7 @@ pub(crate) async fn finish(
         .sleep(context.plan.profile().failover.unwrap_or_default() + OWN_LOAD_TIME)
         .await;
     let settled = context.now() + timeouts::settling(&context.plan);
-    settle(context, membership, deadline().max(settled)).await;
+    settle(context, membership, deadline().max(settled), &|| false).await;
     membership.require_readiness().await;
     note_unnoticed_faults(context, &interpreter.obstructions);
     if let Some(clients) = clients {

@@ -441,7 +441,7 @@ impl Simulation {
         );
         director.apply_zones(&config.link);
         if branch.should_continue.is_some() || course.is_some() {
-            recorder.start_monitor(plan.command_host().is_some());
+            recorder.start_monitor(plan.command_host().is_some(), plan.system_file().is_some());
             recorder.set_monitor(branch.should_continue, branch.by_phases);
         }
         let work = &self.context.work;

@@ -1,6 +1,7 @@
 //! Calls the function that may stop a run early.
 
-use squall_history::{Entry, EntryKind};
+use squall_history::{Entry, EntryKind, SimTime};
+use std::time::Duration;
 
 /// A callback that receives the history entries added since its last call, and returns whether the
 /// run should continue.
@@ -15,6 +16,9 @@ const STEP: usize = 128;
 /// The step in a run with commands. One execution has few entries, but may be a whole test suite.
 const COMMAND_STEP: usize = 2;
 
+/// The time after the heal at which a callback is first due again. That time then doubles.
+const RECOVERY_STEP: Duration = Duration::from_millis(200);
+
 /// Knows the points at which a callback is due even while it has none, because a clone may get one.
 pub(super) struct Monitor {
     should_continue: Option<ContinueFn>,
@@ -28,10 +32,14 @@ pub(super) struct Monitor {
     /// The length that is added to `frequent` next.
     next: usize,
     step: usize,
+    /// If true, the callback is also due now and then during the recovery, which has few entries.
+    follows_recovery: bool,
+    /// The time of the heal, and the time after it from which the callback is due next.
+    recovery: Option<(SimTime, Duration)>,
 }
 
 impl Monitor {
-    pub(super) fn new(has_commands: bool) -> Monitor {
+    pub(super) fn new(has_commands: bool, is_costly: bool) -> Monitor {
         let step = if has_commands { COMMAND_STEP } else { STEP };
         Monitor {
             should_continue: None,
@@ -41,6 +49,8 @@ impl Monitor {
             seen: 0,
             next: 2 * step,
             step,
+            follows_recovery: is_costly && !has_commands,
+            recovery: None,
         }
     }
 
@@ -74,17 +84,76 @@ impl Monitor {
             self.frequent.push(len);
             is_due |= !self.by_phases;
         }
-        if let Some(EntryKind::Healed { .. } | EntryKind::FinalReads) =
-            history.last().map(|entry| &entry.what)
-        {
-            self.between_phases.push(len);
-            is_due |= self.by_phases;
+        if let Some(last) = history.last() {
+            if matches!(last.what, EntryKind::Healed { .. } | EntryKind::FinalReads) {
+                self.between_phases.push(len);
+                is_due |= self.by_phases;
+            }
+            if self.is_due_in_recovery(last) {
+                self.between_phases.push(len);
+                self.frequent
+                    .extend((self.frequent.last() != Some(&len)).then_some(len));
+                is_due = true;
+            }
         }
         !is_due || self.call(history)
+    }
+
+    /// The entries about a crash belong together, so the callback waits for a client's next request.
+    fn is_due_in_recovery(&mut self, Entry { t, what }: &Entry) -> bool {
+        match (what, &mut self.recovery) {
+            (EntryKind::Healed { .. }, recovery) => {
+                *recovery = self.follows_recovery.then_some((*t, RECOVERY_STEP));
+            }
+            (EntryKind::FinalReads, recovery) => *recovery = None,
+            (EntryKind::Invoke { .. }, Some((healed, wait))) if t.since(*healed) >= *wait => {
+                *wait = t.since(*healed) * 2;
+                return true;
+            }
+            _ => {}
+        }
+        false
     }
 
     fn call(&mut self, history: &[Entry]) -> bool {
         let seen = std::mem::replace(&mut self.seen, history.len());
         (self.should_continue.as_mut()).is_none_or(|callback| callback(&history[seen..]))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use squall_history::{ClientId, OpId, Untyped};
+    use std::sync::mpsc;
+
+    #[test]
+    fn a_costly_run_can_stop_soon_after_a_crash_in_its_recovery() {
+        let entry = |ms: u64| Entry {
+            t: SimTime(ms * 1_000_000),
+            what: match ms {
+                0 => EntryKind::Healed {
+                    within: 0,
+                    nodes: vec![],
+                },
+                _ => EntryKind::Invoke {
+                    client: ClientId(1),
+                    op: OpId(ms),
+                    ask: Untyped("get".into()).into(),
+                },
+            },
+        };
+        let history = Vec::from_iter((0..20).map(|step| entry(step * 100)));
+        for (is_costly, expected) in [(false, &[0][..]), (true, &[0, 200, 400, 800, 1_600])] {
+            let (sender, calls) = mpsc::channel();
+            let note = move |new: &[Entry]| sender.send(new[new.len() - 1].t.0 / 1_000_000).is_ok();
+            let mut monitor = Monitor::new(false, is_costly);
+            monitor.set(Some(Box::new(note.clone())), true, &[]);
+            assert!((1..=history.len()).all(|len| monitor.follow(&history[..len])));
+            assert_eq!(Vec::from_iter(calls.try_iter()), expected);
+            // A branch gets the same calls.
+            monitor.set(Some(Box::new(note)), true, &history);
+            assert_eq!(Vec::from_iter(calls.try_iter()), expected);
+        }
     }
 }

@@ -523,8 +523,8 @@ impl Recorder {
     }
 
     /// Starts to follow the points at which the run may be stopped early.
-    pub(crate) fn start_monitor(&self, has_commands: bool) {
-        self.lock().monitor = Some(Monitor::new(has_commands));
+    pub(crate) fn start_monitor(&self, has_commands: bool, is_costly: bool) {
+        self.lock().monitor = Some(Monitor::new(has_commands, is_costly));
     }
 
     /// Replaces the callback that may stop it. Returns false if that would have done so by now.

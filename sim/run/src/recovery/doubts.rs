@@ -1,8 +1,8 @@
 //! Notices nodes that may be stuck, before a fault can cure them.
 //!
 //! A node is in doubt if it has not become ready within a failover, and is not hindered or is about
-//! to be stopped. It is also in doubt if it has *lapsed*: it keeps receiving from its peers, but has stopped replying to them, or has stopped
-//! syncing while they do. Only what the node did regularly before the first fault can lapse.
+//! to be stopped. It is also in doubt if it has *lapsed*: it keeps receiving from its peers, but has
+//! stopped replying to them, or has stopped syncing while they do. Only what the node did regularly before the first fault can lapse.
 //!
 //! A doubt decides nothing. The engine ends the faults there in another run, which checks the nodes.
 
@@ -37,7 +37,7 @@ const OCCASIONS_PER_USE: u64 = 4;
 struct Habit {
     uses: u64,
     occasions: u64,
-    /// This is set at the first fault.
+    /// This is set at the first fault, or by a lapse before it.
     is_regular: Option<bool>,
     /// The occasions since the last use, and the times of the first and the latest of them.
     missed: u64,
@@ -54,6 +54,9 @@ impl Habit {
         self.missed_until = at;
         self.missed += 1;
         self.occasions += 1;
+        if self.is_missed() {
+            self.is_regular.get_or_insert(false);
+        }
     }
 
     fn note_use(&mut self) {
@@ -66,19 +69,21 @@ impl Habit {
         self.is_recorded = false;
     }
 
+    fn is_missed(&self) -> bool {
+        self.missed >= MISSED_MIN && self.missed_until.since(self.missed_from) >= LAPSE_MIN
+    }
+
     fn has_lapsed(&self) -> bool {
-        self.is_regular == Some(true)
-            && self.missed >= MISSED_MIN
-            && self.missed_until.since(self.missed_from) >= LAPSE_MIN
+        self.is_regular == Some(true) && self.is_missed()
     }
 }
 
-#[derive(Clone, Copy, Default)]
+#[derive(Default)]
 struct Node {
     replies: Habit,
     syncs: Habit,
-    /// The time of the latest message from a peer.
-    heard: Option<SimTime>,
+    /// The time of the latest message from each peer.
+    heard: BTreeMap<HostId, SimTime>,
     /// The latest boot whose unreadiness has been recorded.
     unready_boot: u32,
 }
@@ -115,7 +120,7 @@ impl Doubts {
     fn note_received(&self, at: SimTime, host: HostId, from: HostId) {
         self.between_peers(host, from, |node| {
             node.replies.note_occasion(at);
-            node.heard = Some(at);
+            node.heard.insert(from, at);
         });
     }
 }
@@ -146,7 +151,8 @@ impl Tap for Doubts {
                 node.syncs.note_use();
             } else if node
                 .heard
-                .is_some_and(|heard| at.since(heard) <= CONNECTED_FOR)
+                .get(&host)
+                .is_some_and(|heard| at.since(*heard) <= CONNECTED_FOR)
             {
                 node.syncs.note_occasion(at);
             }
@@ -163,9 +169,26 @@ impl Tap for Doubts {
 /// Returns whether a habit of `node` has lapsed.
 pub(crate) fn is_lapsing(context: &RunContext, node: NodeId) -> bool {
     context.doubts.as_ref().is_some_and(|doubts| {
-        let node = *doubts.nodes().entry(node).or_default();
-        node.replies.has_lapsed() || node.syncs.has_lapsed()
+        let nodes = doubts.nodes();
+        nodes
+            .get(&node)
+            .is_some_and(|node| node.replies.has_lapsed() || node.syncs.has_lapsed())
     })
+}
+
+/// Returns whether the next fault would probably meet a lapse that has not been recorded.
+pub(crate) fn has_new_lapse(context: &RunContext) -> bool {
+    let machine = &context.machine;
+    let is_new = |habit: &Habit| habit.has_lapsed() && !habit.is_recorded;
+    let mut lapsed = context.doubts.iter().flat_map(|doubts| {
+        let nodes = doubts.nodes();
+        let lapsed = nodes
+            .iter()
+            .filter(|(_, node)| is_new(&node.replies) || is_new(&node.syncs));
+        // The machine must not be locked after the nodes.
+        Vec::from_iter(lapsed.map(|(id, _)| machine.node(*id)))
+    });
+    lapsed.any(|host| machine.is_running(host) && !machine.is_paused(host))
 }
 
 /// Records each new doubt. Call this just before a fault takes effect, and before it is `stopping` a node.
@@ -203,6 +226,28 @@ pub(crate) fn record(interpreter: &Interpreter, stopping: Option<NodeId>) {
         if is_new && !context.recorder.is_damaged(id) {
             let (event, node) = (NODE_IN_DOUBT, Some(id));
             context.record(EntryKind::Event { event, node });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_habit_that_has_lapsed_before_the_first_fault_raises_no_doubt() {
+        for lapses_early in [false, true] {
+            let mut habit = Habit::default();
+            let miss = |habit: &mut Habit, from_ms: u64| {
+                (0..10).for_each(|n| habit.note_occasion(SimTime((from_ms + n * 50) * 1_000_000)));
+            };
+            if lapses_early {
+                miss(&mut habit, 0);
+            }
+            habit.note_use();
+            habit.is_regular.get_or_insert(true);
+            miss(&mut habit, 1_000);
+            assert_eq!(habit.has_lapsed(), !lapses_early);
         }
     }
 }

@@ -7,6 +7,7 @@ use crate::{
     faults::interpreter::Interpreter,
     recovery::{
         disk_error_restarts::{nodes_needing_restart, restart},
+        lasting_crash::{lasting_crash, may_give_up},
         load_meter::{LoadMeter, were_clients_congested},
         timeouts,
     },
@@ -33,6 +34,8 @@ pub(crate) struct Healer<'r> {
     within: OnceLock<Duration>,
     /// The further time in which a recovery is late, but no violation.
     overtime: OnceLock<Duration>,
+    /// The time at which the run has given up the rest of that.
+    gave_up: OnceLock<SimTime>,
 }
 
 impl<'r> Healer<'r> {
@@ -42,6 +45,7 @@ impl<'r> Healer<'r> {
             late_error: Mutex::default(),
             within: OnceLock::new(),
             overtime: OnceLock::new(),
+            gave_up: OnceLock::new(),
         }
     }
 
@@ -167,6 +171,30 @@ impl<'r> Healer<'r> {
         })
     }
 
+    /// Returns the next time at which [`Self::gives_up`] should be asked.
+    pub(crate) fn next_review(&self, healed: SimTime) -> SimTime {
+        let next = self.interpreter.context.now() + self.within() / 2;
+        let next = may_give_up(self.interpreter).then(|| next.max(self.recovery_due(healed)));
+        next.unwrap_or(SimTime::MAX)
+            .min(self.recovery_deadline(healed))
+    }
+
+    /// Ends the overtime if a crash has decided the verdict, and the service has had time to do without
+    /// that node. Returns whether it has ended.
+    pub(crate) fn gives_up(&self, healed: SimTime) -> bool {
+        let context = &self.interpreter.context;
+        let now = context.now();
+        let is_overtime =
+            (self.recovery_due(healed)..self.recovery_deadline(healed)).contains(&now);
+        let is_old = |crash: SimTime| now.since(crash) >= self.within() / 2;
+        if is_overtime && lasting_crash(self.interpreter, healed).is_some_and(is_old) {
+            _ = self.gave_up.set(now);
+            let event = squall_judge::OVERTIME_ENDED;
+            context.record(EntryKind::Event { event, node: None });
+        }
+        self.gave_up.get().is_some()
+    }
+
     /// Records a late recovery if the run is in its overtime, and has been waiting beyond `since`.
     pub(crate) fn note_if_late(&self, healed: SimTime, since: SimTime) {
         let context = &self.interpreter.context;
@@ -219,7 +247,8 @@ impl<'r> Healer<'r> {
 
     /// Returns the time by which the cluster must have recovered, including the overtime.
     pub(crate) fn recovery_deadline(&self, healed: SimTime) -> SimTime {
-        self.recovery_due(healed) + self.overtime()
+        let deadline = self.recovery_due(healed) + self.overtime();
+        self.gave_up.get().map_or(deadline, |at| deadline.min(*at))
     }
 
     /// Returns the time after which a recovery is late. That is [`Self::within`] after `healed`, the

@@ -77,11 +77,12 @@ fn note_difference(context: &RunContext, membership: &Membership, nodes: &[NodeI
 /// records the state of each.
 ///
 /// `deadline` includes the overtime, which is spent only if the run would otherwise not be valid, and
-/// may yet become so.
+/// may yet become so. It ends early once `gives_up` returns true.
 pub(crate) async fn settle(
     context: &RunContext,
     membership: &Membership,
     deadline: SimTime,
+    gives_up: &dyn Fn() -> bool,
 ) -> Replicas {
     let usual = deadline
         .since(context.now())
@@ -116,7 +117,7 @@ pub(crate) async fn settle(
         } else {
             deadline
         };
-        if is_done || context.now() >= end {
+        if is_done || context.now() >= end || (context.now() >= due && gives_up()) {
             if !is_done {
                 context.note_stuck();
             }

@@ -258,7 +258,7 @@ fn runs_for_a_rare_failure(units: u64, ration: Option<u64>) -> u32 {
     );
     let own = std::sync::OnceLock::new();
     let systems = systems(Load::Clients, move |job, plan| {
-        work::charge_run(0, units);
+        work::charge_run(units);
         observed(job, plan, || {
             let is_unchanged = job.downcast_ref::<ObserveJob>().unwrap().change.is_empty();
             Ok(is_unchanged && *own.get_or_init(|| plan.to_yaml_text()) == plan.to_yaml_text())
@@ -285,7 +285,7 @@ fn a_class_that_the_details_remove_is_not_needed() {
     let text = plan_text(Load::Clients, &format!("faults: [{load}, {pause}, {KILL}]"));
     // Without the load, the failure comes before the kill.
     let systems = systems(Load::Clients, |job, plan| {
-        work::charge_run(0, 20_000);
+        work::charge_run(20_000);
         let has_load = has(plan, "load-spike");
         let fails = has(plan, "pause") && (has(plan, "kill") || !has_load);
         let mut output = observed(job, plan, || Ok(fails))?;

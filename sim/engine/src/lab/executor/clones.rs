@@ -22,6 +22,7 @@ mod tree;
 
 pub(crate) use parent::{Cloned, within};
 
+use super::memory::Gauge;
 use crate::lab::{budget::note_idle_programs, change::Change, work};
 use parent::Failure;
 use serde::{Deserialize, Serialize};
@@ -48,6 +49,9 @@ const DEFAULT_MEMORY: u64 = 2 << 30;
 
 /// The number of recent runs with which a new one is compared.
 const TRACES_MAX: usize = 64;
+
+/// The number of runs after which an unused checkpoint ends, so that it displaces no template.
+const CHECKPOINT_RUNS: u64 = 12;
 
 /// A template serves one run at a time. Parallel runs queue for it until their total cost is this
 /// many times that of all boots, and only then boot another.
@@ -78,6 +82,8 @@ pub(crate) struct Request<'r> {
     pub(crate) record: Record,
     /// The work after which the run is parked.
     pub(crate) park_after: Option<u64>,
+    /// If true, the run leaves a checkpoint where a node begins to look stuck, for the rerun that checks it.
+    pub(crate) awaits_doubts: bool,
 }
 
 impl<'r> Request<'r> {
@@ -90,6 +96,7 @@ impl<'r> Request<'r> {
             by_phases: false,
             record: Record::Nothing,
             park_after: None,
+            awaits_doubts: false,
         }
     }
 }
@@ -125,6 +132,7 @@ struct Pool {
     /// The most bytes that the programs of a run have used, and the limit on those of all.
     run_memory: u64,
     memory_limit: Option<u64>,
+    gauge: Gauge,
     /// The keys of the templates that are booting or in use.
     busy: Vec<String>,
     booting: usize,
@@ -141,7 +149,8 @@ impl Pool {
             .memory_limit
             .unwrap_or(DEFAULT_MEMORY * self.busy.len().max(1) as u64);
         let room = limit.saturating_sub(copies * self.run_memory);
-        while self.idle.iter().map(Tree::size).sum::<usize>() >= FROZEN_MAX || uses_more_than(room)
+        while self.idle.iter().map(Tree::size).sum::<usize>() >= FROZEN_MAX
+            || self.uses_more_than(room)
         {
             let trees = self.idle.iter().enumerate();
             let Some((index, _)) = trees.min_by_key(|(_, tree)| tree.stalest()) else {
@@ -153,17 +162,13 @@ impl Pool {
         }
         true
     }
-}
 
-/// Returns whether this process and its descendants together use more than this memory.
-fn uses_more_than(bytes: u64) -> bool {
-    let platform = platform::current();
-    let mut all = platform.descendants(std::process::id());
-    all.push(std::process::id());
-    let sum =
-        |measure: &dyn Fn(u32) -> Option<u64>| all.iter().copied().filter_map(measure).sum::<u64>();
-    sum(&|pid| platform.resident_bytes(pid)) > bytes
-        && sum(&|pid| platform.proportional_bytes(pid)) > bytes
+    /// Returns whether this process and its descendants together use more than this memory.
+    fn uses_more_than(&mut self, bytes: u64) -> bool {
+        let mut all = platform::current().descendants(std::process::id());
+        all.push(std::process::id());
+        self.gauge.read(&all, bytes) > bytes
+    }
 }
 
 impl Clones {
@@ -259,8 +264,10 @@ impl Clones {
         }
         let mut tree = self.acquire(&key, plan, pack, is_probe);
         let was_parked = std::mem::take(&mut self.pool().has_parked);
-        if parts_late && !self.make_room(tree.as_mut().ok(), 1 + NEW_CHECKPOINTS_MAX as u64) {
+        let may_pause = parts_late || request.awaits_doubts;
+        if may_pause && !self.make_room(tree.as_mut().ok(), 1 + NEW_CHECKPOINTS_MAX as u64) {
             earlier.clear();
+            request.awaits_doubts = false;
         } else if was_parked {
             self.make_room(tree.as_mut().ok(), 1);
         }
@@ -276,7 +283,7 @@ impl Clones {
                 NotCloned::Impossible
             }
         })?;
-        work::charge_run(cloned.work.rest - request.change.free_work(&cloned.past));
+        work::charge_run(cloned.work.rest - request.change.free_work(plan, &cloned.past));
         if let Some(course) = own_course {
             self.remember(course, std::mem::take(&mut cloned.past));
         }
@@ -366,6 +373,10 @@ impl Clones {
             pool.busy.remove(index);
         }
         pool.idle.extend(tree);
+        let horizon = pool.runs.saturating_sub(CHECKPOINT_RUNS);
+        pool.idle
+            .iter_mut()
+            .for_each(|tree| tree.prune_before(horizon));
         if !self.is_enabled() {
             pool.idle.clear();
         }

@@ -1,6 +1,9 @@
 //! Measures a process against the limits of its run.
 
-use super::stop::{self, Exceeded};
+use super::{
+    memory::Gauge,
+    stop::{self, Exceeded},
+};
 use crate::{Error, clock::unix_ms};
 use squall_machine::platform;
 use squall_report::RunStatus;
@@ -113,6 +116,8 @@ pub(super) struct Meter {
     clock: Clock,
     programs: Vec<u32>,
     listed_at: Duration,
+    /// A process that keeps frozen simulations passes this on from run to run.
+    pub(super) gauge: Gauge,
     /// The value of `waited` before which the run cannot reach a limit.
     safe_until: Duration,
     /// A reused process has already spent CPU time on earlier runs.
@@ -175,15 +180,16 @@ impl Meter {
         let Some(Overrun { limit, end }) = &self.exceeded else {
             // The programs must first be listed, so that their earlier CPU time is known.
             if self.programs_cpu_at_start.is_some() {
-                let resident = self.memory(&|pid| platform.resident_bytes(pid));
+                let resident = self.limits.memory.map_or(0, |limit| self.memory(limit));
                 self.safe_until = self.waited + self.limits.headroom(self.waited, resident);
             }
             return Ok(());
         };
         let most =
             (self.limits.memory).map(|limit| limit.saturating_add(limit / MEMORY_GRACE_DIVISOR));
-        if self.waited >= *end || most.is_some_and(|limit| self.exceeds_memory(limit)) {
-            Err(limit.clone().into_error(self.cpu_s()))
+        let (limit, end) = (limit.clone(), *end);
+        if self.waited >= end || most.is_some_and(|most| self.memory(most) > most) {
+            Err(limit.into_error(self.cpu_s()))
         } else {
             Ok(())
         }
@@ -204,7 +210,7 @@ impl Meter {
         let limit = self
             .limits
             .memory
-            .filter(|limit| self.exceeds_memory(*limit))?;
+            .filter(|limit| self.memory(*limit) > *limit)?;
         let exceeded = Exceeded {
             status: RunStatus::OutOfMemory,
             reason: format!("the run used more than {} MiB", limit >> 20),
@@ -251,19 +257,13 @@ impl Meter {
         Exceeded { status, reason }.into_error(self.cpu.as_secs_f64())
     }
 
-    /// Returns whether the process and its programs together use more than `limit` bytes.
-    fn exceeds_memory(&self, limit: u64) -> bool {
-        let platform = platform::current();
-        self.memory(&|child| platform.resident_bytes(child)) > limit
-            && self.memory(&|child| platform.proportional_bytes(child)) > limit
-    }
-
-    /// Returns the bytes of the process, and those of its programs as `measure` gives them.
-    fn memory(&self, measure: &dyn Fn(u32) -> Option<u64>) -> u64 {
+    /// Returns an upper bound on the bytes of the process and its programs. One above `limit` is exact.
+    fn memory(&mut self, limit: u64) -> u64 {
         let own = self
             .pid
-            .and_then(|pid| platform::current().resident_bytes(pid));
-        own.unwrap_or(0) + (self.programs.iter().copied().filter_map(measure)).sum::<u64>()
+            .and_then(|pid| platform::current().resident_bytes(pid))
+            .unwrap_or(0);
+        own + self.gauge.read(&self.programs, limit.saturating_sub(own))
     }
 }
 

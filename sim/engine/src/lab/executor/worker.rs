@@ -3,6 +3,7 @@
 use super::{
     clones::Clones,
     limits::{CHECK_INTERVAL, Limits, Meter},
+    memory::Gauge,
     protocol::{Message, Task, Terms, to_line},
     spawn::{FORKING_MODE, FRESH_MODE, worker_command},
     stop::{self, Exceeded},
@@ -86,6 +87,7 @@ pub(super) struct Worker {
     can_stop: bool,
     /// True if the latest task has exceeded the memory limit.
     pub(super) is_out_of_memory: bool,
+    gauge: Gauge,
     /// Keeps the thread that started the process alive.
     _parent: mpsc::Sender<()>,
 }
@@ -133,6 +135,7 @@ impl Worker {
             cpu_s: 0.0,
             can_stop: false,
             is_out_of_memory: false,
+            gauge: Gauge::default(),
             _parent,
         })
     }
@@ -169,8 +172,10 @@ impl Worker {
             .and_then(|()| self.receive(&mut meter, options));
         if let Ok(Message::Started(pid)) = message {
             meter.pid = Some(pid);
+            meter.gauge = std::mem::take(&mut self.gauge);
             self.can_stop = task.can_stop();
             message = self.receive(&mut meter, options);
+            self.gauge = std::mem::take(&mut meter.gauge);
             self.can_stop = false;
             self.is_out_of_memory = meter.is_out_of_memory();
         }

@@ -359,6 +359,7 @@ impl SeedTask {
         let change = Change::default();
         let request = clones::Request {
             park_after: self.park_after,
+            awaits_doubts: plan.nodes() > 1,
             ..clones::Request::new(plan, &change)
         };
         let clone = || match self.start {

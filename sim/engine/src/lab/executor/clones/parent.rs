@@ -83,7 +83,7 @@ impl Monitor {
 pub(super) enum Ending {
     Finished(Box<Cloned>),
     /// It has become a checkpoint, after this CPU time of its own.
-    Paused(Past, Duration),
+    Paused(Box<Past>, Duration),
     /// Its run would not have reached its checkpoint.
     Refused,
 }
@@ -186,7 +186,7 @@ impl Peer {
                         start: SimTime(0),
                     })));
                 }
-                Message::Paused(past, cpu) => return Ok(Ending::Paused(*past, cpu)),
+                Message::Paused(past, cpu) => return Ok(Ending::Paused(past, cpu)),
                 Message::Observed(found) => observed = Some(*found),
                 Message::Refused => return Ok(Ending::Refused),
                 Message::Failed(_) | Message::Idle | Message::TooLate | Message::Forked(_) => {

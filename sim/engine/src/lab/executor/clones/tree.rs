@@ -115,7 +115,9 @@ impl Tree {
             let time = (course.filter(|_| created < NEW_CHECKPOINTS_MAX))
                 .and_then(|course| next_parting(earlier, course, now));
             let work = course.and(request.park_after);
-            let ending = match self.fork(place, request, monitor.as_ref(), PauseAt { time, work }) {
+            let doubts = course.is_some() && request.awaits_doubts;
+            let pause_at = PauseAt { time, work, doubts };
+            let ending = match self.fork(place, request, monitor.as_ref(), pause_at) {
                 Ok((id, mut peer)) => match (peer.follow(pack, monitor.as_mut()), course) {
                     (Ok(Ending::Paused(past, own_cpu)), Some(course)) => {
                         let course = course.clone();
@@ -123,7 +125,10 @@ impl Tree {
                         let is_parked = work.is_some_and(|limit| done >= limit);
                         let checkpoint = Checkpoint {
                             is_parked,
-                            trace: Trace { course, past },
+                            trace: Trace {
+                                course,
+                                past: *past,
+                            },
                             peer,
                             parent: place,
                             last_use: serial,
@@ -265,6 +270,24 @@ impl Tree {
     pub(super) fn prune(&mut self) -> bool {
         let (_, stalest) = self.stalest();
         stalest.map(|id| self.remove(id)).is_some()
+    }
+
+    /// Ends the checkpoints whose last use was before `serial`, unless a parked run needs them.
+    pub(super) fn prune_before(&mut self, serial: u64) {
+        let is_unwanted = |tree: &Tree, id: u32| {
+            let checkpoint = &tree.checkpoints[&id];
+            checkpoint.last_use < serial
+                && !checkpoint.is_parked
+                && tree.child_of(Some(id)).is_none()
+        };
+        while let Some(id) = self
+            .checkpoints
+            .keys()
+            .copied()
+            .find(|id| is_unwanted(self, *id))
+        {
+            self.remove(id);
+        }
     }
 
     /// Returns the number of its frozen simulations.
