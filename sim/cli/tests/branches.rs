@@ -38,6 +38,22 @@ faults:
     }
 }
 
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_crash_in_the_rerun_does_not_hide_a_stuck_follower() {
+    let scenario = "cluster: { nodes: 5 }
+workloads: [register: { clients: 1, keys: 1, think: 60ms }]
+faults:
+  - { at: 1s, kill: { target: n1, restart_after: 100ms } }
+  - { at: 2s, partition: { isolate: n3, for: 700ms } }
+  - { at: 4500ms, restart: { target: n3 } }
+  - { at: 2s, partition: { isolate: n2, for: 700ms } }
+  - { at: 4500ms, restart: { target: n2 } }";
+    let project = project("dies-later", "setup: []");
+    project.scenario(5, &[scenario]);
+    project.expect("run s.yaml --system system.yaml", 1, &["lost-tolerance"]);
+}
+
 /// Returns the results of the only sweep in `reports`.
 fn records(project: &Project, reports: &str) -> Vec<RunResult> {
     let files = crate::support::files_below(&project.path().join(reports).join("runs"));
@@ -54,24 +70,21 @@ workloads: [register: { clients: 1, keys: 1, think: 60ms }]
 faults:
   - { at: 8s, partition: { isolate: n3, for: 700ms } }
   - { at: 9500ms, restart: { target: all } }";
-    let sweep = |behavior: &str, clones: &str| {
+    let sweep = |behavior: &str, seeds: &str| {
         let project = project(behavior, "setup: []");
         project.scenario(10, &[scenario]);
-        let line = "sweep s.yaml --system system.yaml --count 1 --recheck 0% --reports r";
-        let mut command = crate::support::command(crate::support::binary());
-        command
-            .current_dir(project.path())
-            .env("SQUALL_CLONES", clones);
-        crate::support::expect_exit(&command.args(line.split(' ')).output().unwrap(), 0);
-        let record = records(&project, "r").remove(0);
+        let line = "sweep s.yaml --system system.yaml --jobs 1 --recheck 0% --reports r --seeds";
+        project.expect(&format!("{line} {seeds}"), 0, &[]);
+        let record = records(&project, "r").pop().unwrap();
         let doubts = record.events.get("node-in-doubt").copied();
         (doubts, record.work, record.digest)
     };
-    let (doubts, usual, _) = sweep("correct", "1");
+    let (doubts, usual, _) = sweep("correct", "1..2");
     assert_eq!(doubts, None);
-    let cloned = sweep("silent-for-a-while", "1");
-    assert_eq!(cloned, sweep("silent-for-a-while", "0"));
-    let (doubts, work, _) = cloned;
+    // The first run of a job leaves no checkpoint.
+    let branched = sweep("silent-for-a-while", "0..2");
+    assert_eq!(branched, sweep("silent-for-a-while", "1..2"));
+    let (doubts, work, _) = branched;
     assert_eq!(doubts, Some(1));
     assert!(
         (usual..usual * 3 / 2).contains(&work),
@@ -87,8 +100,8 @@ workloads: [register: { clients: 1, keys: 1, think: 60ms }]
 faults: [{ at: 1s, kill: { target: n1 } }]\n";
     let expects = "expect: { violation: liveness }";
     for (behavior, keys, code, part) in [
-        ("cannot-restart", "", 1, "was not served within 10s"),
-        ("cannot-restart", expects, 0, "was not served within 190s"),
+        ("cannot-restart", "", 1, "was not served within 10 s"),
+        ("cannot-restart", expects, 0, "was not served within 190 s"),
         ("restarts-slowly", "", 0, "recovered-late"),
     ] {
         let project = project(behavior, "setup: []");

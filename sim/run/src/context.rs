@@ -5,10 +5,9 @@ use crate::{
     clients::standby::Standby,
     phases::work_limit::WorkLimit,
     record::{
-        divergence::ReplicaStates, history_sink::HistorySink, recorder::Recorder,
+        divergence::ReplicaStates, habits::Habits, history_sink::HistorySink, recorder::Recorder,
         time_limits::is_quick_error,
     },
-    recovery::doubts::Doubts,
     requests::CallTap,
     trial::{CLOCK_RESTORED, NO_TRIAL, Trial},
 };
@@ -63,7 +62,7 @@ pub(crate) struct RunContext {
     pub(crate) next_tick: AtomicU64,
     pub(crate) past: Mutex<Past>,
     /// The observer of the nodes' health, if they are a cluster of binaries.
-    pub(crate) doubts: Option<Arc<Doubts>>,
+    pub(crate) habits: Option<Arc<Habits>>,
 }
 
 /// Dereferences to the plan. The setup phase sees a reduced plan, so that it cannot depend on what

@@ -12,6 +12,7 @@ pub(crate) mod disk_survey;
 pub(crate) mod divergence;
 pub(crate) mod error_lines;
 pub(crate) mod events;
+pub(crate) mod habits;
 pub(crate) mod history_sink;
 pub(crate) mod invariants;
 pub(crate) mod io_tracker;

@@ -73,7 +73,7 @@ int main(int argc, char **argv) {
     setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     if (bind(listener, (void *)&address, size) || listen(listener, 16) || bind(peers, (void *)&address, size)) return 1;
     signal(SIGPIPE, SIG_IGN);
-    for (long heard = 0, sent = 0, missed_at = 0;;) {
+    for (long heard = 0, sent = 0, missed_at = 0, boot = now_ms();;) {
         struct pollfd ready[] = {{peers, POLLIN}, {listener, POLLIN}};
         if (is_first && now_ms() >= sent + 40) broadcast(peers, nodes), sent = now_ms();
         if (poll(ready, 2, 40) <= 0) continue;
@@ -83,7 +83,8 @@ int main(int argc, char **argv) {
             if (heard && now_ms() > heard + 500) has_missed = 1, missed_at = now_ms();
             if (has_missed && IS("silent-for-a-while") && now_ms() < missed_at + 1000) { heard = now_ms(); continue; }
             heard = now_ms();
-            if (has_missed && IS("goes-silent")) continue;
+            if (has_missed && IS("dies-later") && !strcmp(argv[2], "10.0.0.2") && now_ms() > missed_at + 4000) abort();
+            if (has_missed && (IS("goes-silent") || IS("dies-later"))) continue;
             if (sent_state.version != state.version && !(has_missed && IS("stores-nothing"))) state = sent_state, save();
             sendto(peers, &state.version, sizeof(long), 0, (void *)&address, size);
         }
@@ -94,7 +95,8 @@ int main(int argc, char **argv) {
         if (fgets(request, sizeof request, in))
             while (fgets(line, sizeof line, in) && line[0] != '\r') {}
         if (is_first && sscanf(request, "PUT /%*[^=]=%31s", state.value) == 1) state.version++, save();
-        int status = !is_first ? 421 : !replicate(peers, nodes) ? 503 : *state.value ? 200 : 404;
+        int is_busy = IS("dies-later") && file >= 0 && now_ms() > boot + 3250 && now_ms() < boot + 30000;
+        int status = !is_first ? 421 : is_busy || !replicate(peers, nodes) ? 503 : *state.value ? 200 : 404;
         // The shared counter shows in the timing.
         usleep(*beats % 100);
         dprintf(fileno(in), "HTTP/1.0 %d X\r\nContent-Length: %zu\r\n\r\n%s", status, strlen(state.value), state.value);

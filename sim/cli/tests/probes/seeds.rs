@@ -132,9 +132,11 @@ impl Case {
             }
         };
         all.extend((0..seeds).map(|seed| plan(&scenario, seed).to_yaml_text()));
-        // This key only describes the system, and does not affect a run.
+        // These keys follow from the system, and no seed draws them.
         let lines = all.split_inclusive('\n');
-        lines.filter(|it| !it.starts_with("node_roles:")).collect()
+        lines
+            .filter(|it| !it.starts_with("node_roles:") && !it.starts_with("ticks:"))
+            .collect()
     }
 }
 

@@ -14,11 +14,10 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{
-    Entry, EntryKind, LossStep, NodeId, Notice, Observation, Party, SimTime, View, stream,
+    Entry, EntryKind, LossStep, NodeId, Notice, Observation, Party, SimTime, stream,
 };
 use squall_judge::{
-    CURABLE, LOST_TOLERANCE, Verdict, check_all, check_history, describe_lost_tolerance,
-    without_minimization,
+    CURABLE, LOST_TOLERANCE, OVERTIME_ENDED, Verdict, check_history, describe_lost_tolerance,
 };
 use squall_run::{NODE_IN_DOUBT, Run, Trial, awaited_steps};
 use squall_scenario::Plan;
@@ -167,18 +166,12 @@ pub(crate) fn decide(
     if !(is_checked && has_ended) || plan.nodes() == 1 || change.trial != Trial::default() {
         return Ok(());
     }
-    let pack = systems.get(&plan.system)?;
-    let mut all = moments(plan, &run.history, pack.runs_binaries());
-    if all.is_empty() || stuck_node(&run.history).is_some() {
+    let is_sampled = systems.get(&plan.system)?.runs_binaries();
+    let all = moments(plan, &run.history, is_sampled);
+    // After a crash that has ended the overtime, a missed deadline is already the verdict of liveness.
+    let is_decided = |entry: &Entry| matches!(entry.what, EntryKind::Event { event, .. } if event == OVERTIME_ENDED);
+    if all.is_empty() || run.history.iter().any(is_decided) || stuck_node(&run.history).is_some() {
         return Ok(());
-    }
-    let view = View::new(&run.history);
-    let verdicts = || without_minimization(|| check_all(&view, &plan.checkers, pack.checkers()));
-    let is_violated = |(_, verdict): &(_, Verdict)| matches!(verdict, Verdict::Invalid(_));
-    if pack.runs_binaries() && verdicts().iter().any(is_violated) {
-        // The verdict is certain. Only the checks that a plan can ask for, with a pause, remain.
-        let asked = pauses(service_faults(&run.history), plan.liveness.within);
-        all.retain(|moment| asked.iter().any(|pause| pause.end == *moment));
     }
     for moment in all {
         let at = SimTime(moment.0.saturating_sub(LEAD.as_nanos() as u64));

@@ -1,6 +1,6 @@
 //! Finds the first time at which two runs can differ.
 //!
-//! The answer may be too early, which only costs work. All that no rule here names is part of the
+//! That time may be too early, which only costs work. All that no rule here names is part of the
 //! *frame*, in which any difference counts from the start.
 
 use super::{branch::Branch, past::Past};

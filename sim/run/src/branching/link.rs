@@ -1,4 +1,4 @@
-//! What a copy of the OS process needs of the process that has asked for it.
+//! The connection between a clone and the process that started it.
 
 use super::{branch::Branch, past::Past};
 use crate::finished::Run;

@@ -11,7 +11,7 @@ const WORK_SAMPLE: u64 = 256;
 const DOUBTS_MAX: usize = 2;
 const DOUBT_SPACING: u64 = 6_000;
 
-/// What a run has used of its plan, apart from the parts that have a fixed time.
+/// The parts of its plan that a run has used, apart from those with a fixed time.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Past {
     /// The time that the run has reached.

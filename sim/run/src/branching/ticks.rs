@@ -19,12 +19,6 @@ const LATENESS: Duration = Duration::from_micros(10);
 /// The link of a run that is a clone.
 pub(crate) type Link = RefCell<Option<Box<dyn CloneLink>>>;
 
-/// Returns whether a run of `plan` on binaries has ticks. Tests, pairs and cuts are varied from their
-/// start.
-pub(crate) fn has_ticks(plan: &Plan) -> bool {
-    !plan.runs_test() && plan.resend().is_none()
-}
-
 /// Ticks for ever. Poll this before the rest of the run's own task. A run that may pause has a `course`.
 pub(crate) async fn tick(
     context: &RunContext,

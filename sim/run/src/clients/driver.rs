@@ -419,9 +419,7 @@ impl<E: Env> Driver<E> {
                     }
                     is_overtime = true;
                 }
-                if !polls.is_empty() {
-                    E::sleep(POLL_INTERVAL.max(thinned(polled_at.since(poll_deadline)))).await;
-                }
+                E::sleep(POLL_INTERVAL.max(thinned(polled_at.since(poll_deadline)))).await;
             }
             let may_keep = session.shared.lock().keeps_programs;
             client.program().filter(|_| may_keep)?.take()

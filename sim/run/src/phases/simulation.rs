@@ -6,7 +6,7 @@ use crate::{
         course::Course,
         link::{CloneLink, PauseAt},
         past::Past,
-        ticks::{Link, has_ticks, tick},
+        ticks::{Link, tick},
         versions::Versions,
     },
     clients::command_clients::CommandClients,
@@ -29,10 +29,11 @@ use crate::{
         call_survey::CallSurvey,
         delivery_tap::DeliveryTap,
         disk_survey::DiskSurvey,
+        habits::Habits,
         recorder::{Recorded, Recorder},
         tee::tee,
     },
-    recovery::{doubts::Doubts, heal::with_background},
+    recovery::heal::with_background,
     requests::{CallTap, run_tests_until},
 };
 use squall_collections::Collect;
@@ -235,8 +236,8 @@ fn attempt(
         None => whole,
     };
     let is_cluster_of_binaries = pack.runs_binaries() && branch.plan.nodes() > 1;
-    let doubts = is_cluster_of_binaries.then(|| Arc::new(Doubts::new(first.nodes)));
-    let tap = (doubts.clone().map(|doubts| tee(doubts, tap.clone()))).or(tap);
+    let habits = is_cluster_of_binaries.then(|| Arc::new(Habits::new(first.nodes)));
+    let tap = (habits.clone().map(|habits| tee(habits, tap.clone()))).or(tap);
     let recorder = Arc::new_cyclic(|recorder| {
         // Even if this plan does not need the leader, a clone's plan may.
         let tap = if branch.plan.can_infer_leader() {
@@ -291,7 +292,7 @@ fn attempt(
             work: Arc::default(),
             next_tick: SimTime::MAX.0.into(),
             past: Mutex::default(),
-            doubts,
+            habits,
         });
         let membership = Arc::new(Membership::new(context.clone(), pack.clone()));
         let mut commands = None;
@@ -408,7 +409,7 @@ impl Simulation {
             ..
         } = &*self.context;
         let config = branch_config(&branch, &*self.pack).expect("the plan must fit the pack");
-        let has_ticks = self.pack.runs_binaries() && has_ticks(&branch.plan);
+        let has_ticks = branch.plan.has_ticks();
         let will_pause = (link.borrow().iter()).any(|link| link.pause_at() != PauseAt::default());
         let course = will_pause.then(|| Course::of(&branch));
         plan.whole.set(branch.plan);

@@ -171,7 +171,7 @@ impl<'r> Healer<'r> {
         })
     }
 
-    /// Returns the next time at which [`Self::gives_up`] should be asked.
+    /// Returns the next time at which [`Self::gives_up`] should be called.
     pub(crate) fn next_review(&self, healed: SimTime) -> SimTime {
         let next = self.interpreter.context.now() + self.within() / 2;
         let next = may_give_up(self.interpreter).then(|| next.max(self.recovery_due(healed)));

@@ -5,10 +5,14 @@ use squall_history::{Party, SimTime};
 use squall_judge::{NO_PANIC, program_findings};
 
 /// Returns whether any crash could end the overtime. A command would take that for a failure of its
-/// own, and a plan that expects a violation may be waiting for just this one.
+/// own, a plan that expects a violation may be waiting for just this one, and a rerun that decides
+/// another run's verdict reports no crash.
 pub(super) fn may_give_up(interpreter: &Interpreter) -> bool {
     let plan = &interpreter.context.plan;
-    plan.system_file().is_some()
+    let is_rerun =
+        plan.cut_off().is_some() || plan.loss_run().is_some() || plan.errors_to_measure().is_some();
+    plan.has_ticks()
+        && !is_rerun
         && plan.command_host().is_none()
         && plan.expect.checker().is_none()
         && (plan.checkers.is_empty() || plan.checkers.iter().any(|name| name == NO_PANIC))

@@ -20,26 +20,20 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Waits until the nodes that have exited by themselves stay up, or the deadline passes. A restart
 /// loop that faults excused at first then has time to show.
 async fn await_stable_processes(context: &RunContext, membership: &Membership, deadline: SimTime) {
-    let healed = context.recorder.inspect(|history| {
-        let heal = history
-            .iter()
-            .rfind(|entry| matches!(entry.what, EntryKind::Healed { .. }));
-        heal.map_or(context.now(), |entry| entry.t)
-    });
-    let stable_at = |id| {
-        let state = membership.state(id);
-        let since = if state.awaits_restart {
-            context.now()
-        } else {
-            state.booted_at.max(healed)
-        };
-        state.has_exited.then(|| since + PROCESS_STABLE_AFTER)
+    let boots = || -> u32 {
+        let states = membership
+            .members()
+            .into_iter()
+            .map(|id| membership.state(id));
+        states
+            .filter(|state| state.has_exited)
+            .map(|state| state.boots)
+            .sum()
     };
-    while context.now() < deadline
-        && let Some(end) = membership.members().into_iter().filter_map(stable_at).max()
-        && end > context.now()
-    {
-        context.machine.sleep_until(end).await;
+    let mut before = 0;
+    while before != boots() && context.now() < deadline {
+        before = boots();
+        context.sleep(PROCESS_STABLE_AFTER).await;
     }
 }
 

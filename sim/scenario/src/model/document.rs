@@ -92,6 +92,9 @@ arguments! {
         world_seed: PlanOnly<Number<0, { u64::MAX }>>,
         /// the timing seed of the system's setup phase, which 64 consecutive seeds share
         setup_seed: PlanOnly<Number<0, { u64::MAX }>>,
+        /// whether a run of binaries wakes every 50 ms, where experiments can branch from it. Only such a
+        /// run looks for stuck nodes, and ends its overtime after a crash
+        ticks: PlanOnly<bool>,
         /// the system under test. If omitted, the first system that `squall list systems` prints
         system: Option<SystemName>,
         /// the `name` of the system file that the plan was made for
@@ -451,6 +454,7 @@ impl Spec {
             seed: PlanOnly(self.seed.as_ref().map(named)),
             world_seed: PlanOnly(world_seed.map(Number)),
             setup_seed: PlanOnly(self.setup_seed.map(Number)),
+            ticks: PlanOnly(self.ticks.then_some(true)),
             system: self.names_system.then(|| SystemName(self.system.clone())),
             system_file: PlanOnly(self.system_file.as_ref().map(named)),
             node_roles: PlanOnly(self.roles_to_record(is_plan)),

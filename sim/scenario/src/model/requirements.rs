@@ -293,6 +293,7 @@ impl Spec {
             origins: _,
             seed: _,
             setup_seed: _,
+            ticks: _,
             warm_up: _,
         } = self;
         let mut all = Vec::new();

@@ -118,6 +118,8 @@ pub struct Spec {
     pub seed: Option<String>,
     /// The timing seed of the setup phase. Planning derives an omitted one, and a run takes it as 0.
     pub(crate) setup_seed: Option<u64>,
+    /// See [`Spec::has_ticks`].
+    pub(crate) ticks: bool,
     /// The work that clients do in the setup phase.
     pub(crate) warm_up: Option<super::warm_up_section::WarmUp>,
     /// The `regression` section of a plan that is run under several timing seeds.
@@ -148,6 +150,16 @@ impl Spec {
     /// Returns the time after `liveness.within` in which a recovery is late, but no violation.
     pub fn overtime(&self) -> Duration {
         self.overtime
+    }
+
+    /// Returns whether a run has the ticks at which it can become a checkpoint.
+    pub fn has_ticks(&self) -> bool {
+        self.ticks && self.can_branch()
+    }
+
+    /// Tests, pairs and cuts are varied from their start, and the built-in systems are cheap.
+    pub(crate) fn can_branch(&self) -> bool {
+        self.system_file.is_some() && !self.runs_test() && self.resend.is_none()
     }
 
     /// Returns whether a run fires its faults again if all of them fired before the service worked.

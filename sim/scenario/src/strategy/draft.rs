@@ -81,6 +81,7 @@ impl<'s> Draft<'s> {
         plan.sensitivity = None;
         plan.sensitivity_canary = None;
         plan.seed = Some(turn.to_string());
+        plan.ticks = plan.can_branch();
         // All tests of a program share one setup phase.
         if plan.has_setup_phase() && !plan.runs_test() {
             let spacing = if plan.swarm_shape.feedback {

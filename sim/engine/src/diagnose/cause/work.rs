@@ -96,8 +96,6 @@ impl Oracle for Candidates<'_, '_> {
         let FailedPlan { plan, run } = &self.accepted;
         // The bisection of steps has long runs that pass, and then saves many more.
         let bisection = u64::from(plan.ends_with_steps()) * run.work * 2;
-        let bisection =
-            bisection + std::env::var("FRUIT").map_or(0, |n| n.parse::<u64>().unwrap()) * run.work; // DBG
         let is_fruitless = self.fruitless > FRUITLESS_WORK_MAX + bisection;
         self.halt.is_some() || self.runs >= CANDIDATES_MAX || is_fruitless
     }

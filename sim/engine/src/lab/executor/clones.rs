@@ -145,13 +145,7 @@ impl Pool {
     /// Ends idle simulations, the stalest first, until this number of `copies` of a cluster fit. Returns
     /// whether they do.
     fn make_room(&mut self, copies: u64) -> bool {
-        let limit = self
-            .memory_limit
-            .unwrap_or(DEFAULT_MEMORY * self.busy.len().max(1) as u64);
-        let room = limit.saturating_sub(copies * self.run_memory);
-        while self.idle.iter().map(Tree::size).sum::<usize>() >= FROZEN_MAX
-            || self.uses_more_than(room)
-        {
+        while !self.has_room(copies) {
             let trees = self.idle.iter().enumerate();
             let Some((index, _)) = trees.min_by_key(|(_, tree)| tree.stalest()) else {
                 return false;
@@ -163,11 +157,16 @@ impl Pool {
         true
     }
 
-    /// Returns whether this process and its descendants together use more than this memory.
-    fn uses_more_than(&mut self, bytes: u64) -> bool {
+    /// Returns whether this number of `copies` of a cluster fit beside this process and its descendants.
+    fn has_room(&mut self, copies: u64) -> bool {
+        let limit = self
+            .memory_limit
+            .unwrap_or(DEFAULT_MEMORY * self.busy.len().max(1) as u64);
+        let room = limit.saturating_sub(copies * self.run_memory);
         let mut all = platform::current().descendants(std::process::id());
         all.push(std::process::id());
-        self.gauge.read(&all, bytes) > bytes
+        self.idle.iter().map(Tree::size).sum::<usize>() < FROZEN_MAX
+            && self.gauge.read(&all, room) <= room
     }
 }
 
@@ -217,7 +216,7 @@ impl Clones {
         change: &Change,
         pack: &dyn Pack,
     ) -> Option<Arc<Course>> {
-        let can_branch = pack.runs_binaries() && pack.may_share_process() && self.is_enabled();
+        let can_branch = plan.has_ticks() && pack.may_share_process() && self.is_enabled();
         (can_branch && plan.errors_to_measure().is_none())
             .then(|| Arc::new(Course::of(&change.branch(plan))))
     }
@@ -248,8 +247,11 @@ impl Clones {
             matches!(request.record, Record::Nothing)
                 && earlier.iter().all(|trace| trace.course != **course)
         });
-        let parts_late =
-            course.is_some_and(|course| next_parting(&earlier, course, SimTime(0)).is_some());
+        // The trials of one execution come together, so the first need not wait for a second.
+        let mut planned = Some(request.change.trial.start()).filter(|at| *at > SimTime(0));
+        let parts_late = course.is_some_and(|course| {
+            planned.is_some() || next_parting(&earlier, course, SimTime(0)).is_some()
+        });
         let key =
             setup_key(plan).or_else(|| Some(course.filter(|_| parts_late)?.frame().to_string()));
         let mut key = key
@@ -264,16 +266,21 @@ impl Clones {
         }
         let mut tree = self.acquire(&key, plan, pack, is_probe);
         let was_parked = std::mem::take(&mut self.pool().has_parked);
-        let may_pause = parts_late || request.awaits_doubts;
-        if may_pause && !self.make_room(tree.as_mut().ok(), 1 + NEW_CHECKPOINTS_MAX as u64) {
+        let copies = 1 + NEW_CHECKPOINTS_MAX as u64;
+        if parts_late && !self.make_room(tree.as_mut().ok(), copies) {
             earlier.clear();
-            request.awaits_doubts = false;
+            planned = None;
         } else if was_parked {
             self.make_room(tree.as_mut().ok(), 1);
         }
+        // Such a checkpoint is not worth ending another simulation, and the size of a run must be known.
+        request.awaits_doubts &= {
+            let mut pool = self.pool();
+            pool.run_memory > 0 && pool.has_room(copies)
+        };
         let serial = self.pool().runs;
         let (result, took) = timed(|| match &mut tree {
-            Ok(tree) => tree.run(&mut request, course, &earlier, &**pack, serial),
+            Ok(tree) => tree.run(&mut request, course, (&earlier, planned), &**pack, serial),
             Err(failure) => Err(failure.clone()),
         });
         self.release(&key, tree.ok(), result.as_ref(), took);

@@ -2,14 +2,16 @@
 
 use super::protocol::{Command, Message, Order, SentPlan, receive_command, send_message};
 use crate::{
-    Systems, history,
+    history,
     lab::{executor::stop, probe},
 };
 use signal_hook::low_level::exit;
 use squall_history::Entry;
 use squall_machine::{RunWork, inputs, platform::own_cpu_time, take_run_work};
-use squall_run::{Branch, CallSurvey, CloneLink, Frozen, Pack, Past, PauseAt, Run, SetupRecorder};
-use squall_scenario::{Plan, probe::Stop};
+use squall_run::{
+    Branch, CallSurvey, CloneLink, Frozen, Pack, Past, PauseAt, Run, SetupRecorder, service,
+};
+use squall_scenario::{Plan, Vocabulary, parse_with_profiles, probe::Stop};
 use std::{
     io::{ErrorKind, Read},
     os::unix::net::UnixStream,
@@ -141,9 +143,10 @@ impl Link {
     }
 
     fn read_plan(&self, sent: &SentPlan) -> Option<Plan> {
-        let systems = Systems::new(vec![self.pack.clone()]);
-        let plan = systems
-            .parse_plan(&sent.yaml)
+        let services = vec![Arc::new(service(&*self.pack))];
+        let profile = |_: &_| self.pack.profile();
+        let scenario = parse_with_profiles("plan", &sent.yaml, &Vocabulary { services }, &profile);
+        let plan = Plan::try_from(scenario.ok()?)
             .ok()?
             .cut_off_at(sent.cut_off);
         Some(match &sent.loss_run {

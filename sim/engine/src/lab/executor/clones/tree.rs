@@ -91,12 +91,12 @@ impl Tree {
     }
 
     /// Makes the run of `request`. With a `course` it may use a checkpoint, and leaves new ones where it
-    /// parts from the `earlier` runs. `serial` orders the uses of all trees.
+    /// parts from the `earlier` runs, or else at the `planned` time. `serial` orders the uses of all trees.
     pub(super) fn run(
         &mut self,
         request: &mut Request<'_>,
         course: Option<&Arc<Course>>,
-        earlier: &[Arc<Trace>],
+        (earlier, planned): (&[Arc<Trace>], Option<SimTime>),
         pack: &dyn Pack,
         serial: u64,
     ) -> Result<Cloned, Failure> {
@@ -112,10 +112,11 @@ impl Tree {
             if created == 0 {
                 start = now;
             }
-            let time = (course.filter(|_| created < NEW_CHECKPOINTS_MAX))
-                .and_then(|course| next_parting(earlier, course, now));
+            let time = (course.filter(|_| created < NEW_CHECKPOINTS_MAX)).and_then(|course| {
+                next_parting(earlier, course, now).or(planned.filter(|_| place.is_none()))
+            });
             let work = course.and(request.park_after);
-            let doubts = course.is_some() && request.awaits_doubts;
+            let doubts = course.is_some() && request.awaits_doubts && created < NEW_CHECKPOINTS_MAX;
             let pause_at = PauseAt { time, work, doubts };
             let ending = match self.fork(place, request, monitor.as_ref(), pause_at) {
                 Ok((id, mut peer)) => match (peer.follow(pack, monitor.as_mut()), course) {
