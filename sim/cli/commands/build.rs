@@ -36,7 +36,7 @@ fn bundle(root: &Path, folders: &[&str], table_name: &str) -> io::Result<()> {
         let entries = WalkDir::new(root.join(folder)).into_iter();
         // A checkout may have the libraries of a Python client installed next to it.
         // The benchmarks need their sources, which are not bundled.
-        let skipped = ["site-packages", "benchmark", "real-bugs"];
+        let skipped = ["site-packages", "benchmark", "real-bugs", "mutants"];
         for entry in entries.filter_entry(|e| !skipped.iter().any(|name| e.file_name() == *name)) {
             let path = entry?.into_path();
             // Cargo watches a directory with all its contents, and the root has the benchmarks and

@@ -126,3 +126,18 @@ fn a_caught_panic_counts_although_a_kill_soon_follows() {
     let script = format!("[ -f seen ] || {{ touch seen; sleep 0.7; echo '{report}'; }}");
     Project::new(&script, "", KILL).expect("run s.yaml", 1, "index out of range");
 }
+
+#[test]
+fn a_calibrated_line_aims_faults_at_the_winner_but_decides_no_verdict() {
+    let calibration =
+        "calibration: { startup: 1s, latency: 9ms, restart: 1s, leader_line: has won }";
+    let steps =
+        "steps: [{ when: leader-elected, timeout: 1s, pause: { target: subject, for: 1ms } }]";
+    for (line, code, part) in [("has won", 0, "VALID"), ("has lost", 4, "leader-elected")] {
+        let script = format!("sleep 0.3; [ $(hostname) = n1 ] || echo it {line}");
+        let project = Project::new(&script, "", &format!("{calibration}\n{steps}"));
+        let written = fs::read_to_string(project.0.path().join("s.yaml")).unwrap();
+        project.write("s.yaml", &written.replace("nodes: 1", "nodes: 3"));
+        project.expect("run s.yaml", code, part);
+    }
+}

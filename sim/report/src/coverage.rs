@@ -1,5 +1,6 @@
 //! The statistics of what a run has reached.
 
+pub(crate) mod layers;
 pub(crate) mod sections;
 
 use crate::{RunStatus, thresholds::UNSUCCESSFUL_OPS_MIN};
@@ -35,6 +36,10 @@ pub enum GoalKind {
     Combination,
     /// The scenario has combinations. The count is their number.
     Combinations,
+    /// A layer of the search takes effect. A run lists all that its scenario has.
+    Layer,
+    /// A layer meets a change of leader. A run lists only those that do.
+    LayerAtFailover,
 }
 
 /// A fact about an assertion, besides whether it is required and was reached.
@@ -77,14 +82,16 @@ pub struct Coverage {
 
 impl Coverage {
     pub(crate) fn new(goal: GoalKind, name: &str, count: u64) -> Coverage {
-        use GoalKind::{Combination, Combinations, Site, Situation, Trigger};
+        use GoalKind::{
+            Combination, Combinations, Layer, LayerAtFailover, Site, Situation, Trigger,
+        };
         Coverage {
             goal,
             name: name.to_string(),
             count,
             strict: !matches!(
                 goal,
-                Trigger | Site | Situation | Combination | Combinations
+                Trigger | Site | Situation | Combination | Combinations | Layer | LayerAtFailover
             ),
             detail: String::new(),
             facts: vec![],

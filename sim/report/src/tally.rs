@@ -4,7 +4,7 @@
 use crate::{
     RunStatus, TestResult,
     account::Account,
-    coverage::GoalKind,
+    coverage::{GoalKind, layers::Meetings},
     known::Match,
     leads::Leads,
     recovery::RecoveryTimes,
@@ -121,6 +121,7 @@ pub(crate) struct Reach {
     /// The number of combinations of a site and a fault, and the names of those that were tried.
     pub(crate) combinations: u64,
     pub(crate) tried: BTreeSet<String>,
+    pub(crate) meetings: Meetings,
 }
 
 impl Reach {
@@ -136,6 +137,7 @@ impl Reach {
                 self.combinations = self.combinations.max(it.count);
             }
         }
+        self.meetings.add(&record.coverage);
         let writes = record.events.get(Event::WriteAcknowledged.name());
         *self.writes.entry(writes.copied().unwrap_or(0)).or_default() += 1;
         let faults = record.faults.iter().filter(|(kind, _)| *kind != IDLE_PHASE);

@@ -19,6 +19,7 @@ pub(crate) mod io_tracker;
 pub(crate) mod link_survey;
 pub(crate) mod monitor;
 pub(crate) mod node_output;
+pub(crate) mod odd_lines;
 pub(crate) mod output_survey;
 pub(crate) mod recorder;
 pub(crate) mod setup_recorder;

@@ -6,6 +6,7 @@ use crate::{
         error_lines::HealthyLines,
         invariants::{CapturedValues, Source},
     },
+    recovery::doubts::is_whole,
 };
 use squall_history::{NodeEvent, Observation};
 
@@ -53,6 +54,17 @@ impl Reporter {
     /// Returns the errors that the nodes of this run have printed and remained healthy.
     pub fn healthy_lines(&self) -> HealthyLines {
         self.context.recorder.healthy_lines.clone()
+    }
+
+    /// Notes any line, which may show a new leader or a damaged node. It is ignored if the process has
+    /// been killed.
+    pub fn report_line(&self, line: &str) {
+        let context = &self.context;
+        if let Some(habits) = context.habits.as_ref().filter(|_| self.is_alive()) {
+            let (now, is_whole) = (context.now(), is_whole(context));
+            habits.lines().add(now, self.node, line, is_whole);
+            context.recorder.printed(now, self.node, line);
+        }
     }
 
     /// Notes a line that reads like an error. It is ignored if the process has been killed.

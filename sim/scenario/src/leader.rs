@@ -24,6 +24,16 @@ impl Spec {
             && self.cluster.nodes.0 != [1]
     }
 
+    /// Returns the words that the calibration has seen only the winners of elections print.
+    pub fn leader_line(&self) -> Option<&str> {
+        self.leader_line.as_deref()
+    }
+
+    /// Returns whether a winner is known at once, and not only from its later messages.
+    pub(crate) fn sees_wins(&self) -> bool {
+        self.profile.capabilities.leaders || self.leader_line.is_some()
+    }
+
     /// Returns whether a run infers the leader, which it does only if something refers to it.
     pub fn infers_leader(&self) -> bool {
         let mut events = self.awaited_events().chain(self.sometimes.iter().copied());

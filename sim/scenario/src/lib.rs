@@ -24,6 +24,7 @@ mod parse;
 mod plan;
 mod planning;
 pub mod probe;
+mod reach;
 mod reachability;
 pub mod requests;
 pub mod shrink;
@@ -71,6 +72,7 @@ pub use planning::{
     prospects::{ForeseenGap, PlanIndex, SPARED},
 };
 pub use probe::places::{profile_plan, set_places};
+pub use reach::{LayerReach, reach_of_layers};
 pub use reachability::OmittedKind;
 pub use squall_effect::budget::Tolerance;
 pub use target::{

@@ -58,7 +58,7 @@ static int replicate(int peers, int nodes) {
 }
 
 int main(int argc, char **argv) {
-    int is_first = !strcmp(argv[2], "10.0.0.1"), nodes = atoi(argv[3]), on = 1, has_missed = 0;
+    int is_first = !strcmp(argv[2], "10.0.0.1"), nodes = atoi(argv[3]), on = 1, has_missed = 0, has_logged = 0, has_failed = 0;
     beats = mmap(NULL, 4096, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (!fork()) beat(NULL);
     pthread_t thread;
@@ -85,6 +85,12 @@ int main(int argc, char **argv) {
             heard = now_ms();
             if (has_missed && IS("dies-later") && !strcmp(argv[2], "10.0.0.2") && now_ms() > missed_at + 4000) abort();
             if (has_missed && (IS("goes-silent") || IS("dies-later"))) continue;
+            // These still reply and sync, so only their output betrays them.
+            if (has_missed && (IS("copies-for-ever") || IS("logs-an-error"))) {
+                if (IS("copies-for-ever")) printf("%ld.5 copied version %ld\n", now_ms(), state.version);
+                else if (!has_logged && now_ms() > missed_at + 300) has_logged = puts("ERROR the versions are out of order");
+                fflush(stdout), save(), sent_state = state;
+            }
             if (sent_state.version != state.version && !(has_missed && IS("stores-nothing"))) state = sent_state, save();
             sendto(peers, &state.version, sizeof(long), 0, (void *)&address, size);
         }
@@ -96,7 +102,8 @@ int main(int argc, char **argv) {
             while (fgets(line, sizeof line, in) && line[0] != '\r') {}
         if (is_first && sscanf(request, "PUT /%*[^=]=%31s", state.value) == 1) state.version++, save();
         int is_busy = IS("dies-later") && file >= 0 && now_ms() > boot + 3250 && now_ms() < boot + 30000;
-        int status = !is_first ? 421 : is_busy || !replicate(peers, nodes) ? 503 : *state.value ? 200 : 404;
+        int status = !is_first ? 421 : is_busy || has_failed || !replicate(peers, nodes) ? 503 : *state.value ? 200 : 404;
+        has_failed = status == 503 && IS("gives-up") && now_ms() > boot + 800;
         // The shared counter shows in the timing.
         usleep(*beats % 100);
         dprintf(fileno(in), "HTTP/1.0 %d X\r\nContent-Length: %zu\r\n\r\n%s", status, strlen(state.value), state.value);

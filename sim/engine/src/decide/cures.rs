@@ -17,7 +17,8 @@ use squall_history::{
     Entry, EntryKind, LossStep, NodeId, Notice, Observation, Party, SimTime, stream,
 };
 use squall_judge::{
-    CURABLE, LOST_TOLERANCE, OVERTIME_ENDED, Verdict, check_history, describe_lost_tolerance,
+    CURABLE, LOST_TOLERANCE, OUTAGES, OVERTIME_ENDED, Verdict, check_history,
+    describe_lost_tolerance,
 };
 use squall_run::{NODE_IN_DOUBT, Run, Trial, awaited_steps};
 use squall_scenario::Plan;
@@ -76,7 +77,9 @@ fn stuck_node(history: &[Entry]) -> Option<Curable> {
         .verdicts
         .into_iter()
         .find_map(|verdict| match verdict {
-            (CHECKER, Verdict::Invalid(witness)) if CURABLE.contains(&witness.kind) => {
+            (CHECKER, Verdict::Invalid(witness))
+                if CURABLE.contains(&witness.kind) || OUTAGES.contains(&witness.kind) =>
+            {
                 Some(Curable {
                     kind: witness.kind.to_string(),
                     summary: witness.summary,
@@ -189,7 +192,14 @@ pub(crate) fn decide(
                 summary: describe_lost_tolerance(&trial.loss, trial.step)?,
             })
         });
-        if let Some(Curable { kind, summary }) = rerun.violation.or(lost) {
+        // Only before a doubt is it known that the service does not wait for an operator.
+        let is_doubt = |entry: &Entry| {
+            entry.t == moment
+                && matches!(entry.what, EntryKind::Event { event, .. } if event == NODE_IN_DOUBT)
+        };
+        let counts =
+            |found: &Curable| !OUTAGES.contains(&&*found.kind) || run.history.iter().any(is_doubt);
+        if let Some(Curable { kind, summary }) = rerun.violation.filter(counts).or(lost) {
             further_runs::append(run, vec![Notice::Cured { at, kind, summary }]);
             break;
         }

@@ -26,8 +26,8 @@ setup: []
 # needs a restart after a disk error by design, and `durable: false` for a cache that `commands` test.
 # guarantees: { durable: true, recovers_from_disk_errors: true, graceful_restarts: false }
 
-# The line that a node prints when it wins an election. Without it, Squall infers the leader from the
-# traffic, which is slower (see docs/reference/system-file.md#the-inferred-leader).
+# The line that a node prints when it wins an election. Without it, Squall looks for that line and watches
+# the traffic, but only to aim faults (see docs/reference/system-file.md#the-inferred-leader).
 # leadership: { leader: 'leader in term (?<term>\d+)' }
 
 # Rules for the values that nodes print, or return to a status request (see docs/reference/invariants.md).

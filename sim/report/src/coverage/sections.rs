@@ -1,6 +1,6 @@
 //! The parts of a sweep's reports that describe its reach, its crash points and its assertions.
 
-use super::{GoalKind, is_command};
+use super::{GoalKind, is_command, layers::Meetings};
 use crate::{
     SelectedScenario, Sweep,
     plain::{count, flat},
@@ -33,6 +33,7 @@ pub(crate) struct Unreached<'s> {
     /// The combinations of a site and a fault that were tried, and all of them.
     tried: usize,
     combinations: u64,
+    meetings: &'s Meetings,
     /// The sorted names, for each row of [`REACH`].
     names: [Vec<&'s str>; REACH.len()],
 }
@@ -47,6 +48,7 @@ impl Unreached<'_> {
             let (tried, all) = (self.tried, count(self.combinations, "combination"));
             lines.push(format!("tried {tried} of {all} of a site and a fault"));
         }
+        lines.extend(self.meetings.line());
         for ((_, label), names) in REACH.iter().zip(&self.names) {
             let listed = flat(&names[..names.len().min(NAMES_MAX)].join(", "));
             match names.len() {
@@ -64,6 +66,9 @@ impl Unreached<'_> {
         all["median_faults"] = self.median_faults.into();
         if self.combinations > 0 {
             all["combinations"] = json!({ "tried": self.tried, "total": self.combinations });
+        }
+        if let Some(layers) = self.meetings.to_json() {
+            all["layers"] = layers;
         }
         for ((key, _), names) in REACH.iter().zip(&self.names) {
             if *key != "commands" || !names.is_empty() {
@@ -189,6 +194,7 @@ impl Sweep {
                 median_faults: median(&reach.faults)?,
                 tried: reach.tried.len(),
                 combinations: reach.combinations,
+                meetings: &reach.meetings,
                 names,
             })
         })

@@ -37,7 +37,7 @@ pub(crate) async fn tick(
         machine.sleep_until(next).await;
         observe(context, previous);
         previous = next;
-        let is_doubtful = doubts::has_new_lapse(context);
+        let is_doubtful = doubts::has_new_doubt(context);
         let is_new_doubt = !std::mem::replace(&mut was_doubtful, is_doubtful)
             && is_doubtful
             && context.past().note_doubt(context.now());

@@ -17,6 +17,8 @@ use std::collections::BTreeMap;
 pub(crate) struct InferredLeader {
     model: Model,
     topology: Topology,
+    /// The words that a winner prints, if they are known.
+    leader_line: Option<String>,
     /// In a stack, the peer that last responded to another service, and the time.
     last_responder: Option<(NodeId, SimTime)>,
     open_writes: BTreeMap<OpId, (ClientId, SimTime)>,
@@ -39,6 +41,7 @@ impl InferredLeader {
         InferredLeader {
             model: Model::new(ops.any(|op| op.may_write())),
             topology: Topology::new(plan, plan.nodes()),
+            leader_line: plan.leader_line().map(str::to_string),
             last_responder: None,
             open_writes: BTreeMap::new(),
             responders: BTreeMap::new(),
@@ -122,6 +125,20 @@ impl InferredLeader {
             }
             Party::Node(to) => self.model.delivered(now, from, to, bytes),
             Party::Client(client) => _ = self.responders.insert(client, from),
+        }
+        self.take_events()
+    }
+
+    /// Notes that a node has printed a line.
+    pub(crate) fn printed(&mut self, now: SimTime, node: NodeId, line: &str) -> Vec<DerivedEvent> {
+        if self
+            .leader_line
+            .as_ref()
+            .is_some_and(|words| line.contains(words))
+        {
+            self.model.announced(now, node);
+            // The same node may have won again.
+            self.current = None;
         }
         self.take_events()
     }

@@ -3,6 +3,7 @@
 //! A node has *lapsed* if it keeps receiving from its peers, but has stopped replying to them, or has
 //! stopped syncing while they do. Only what the node did regularly before the first fault can lapse.
 
+use super::odd_lines::OddLines;
 use squall_history::{NodeId, SimTime};
 use squall_machine::{DeviceEvent, HostId, PacketEvent, Tap, Wire, WireEvent};
 use std::{
@@ -87,12 +88,20 @@ pub(crate) struct Node {
 pub(crate) struct Habits {
     hosts: u32,
     nodes: Mutex<BTreeMap<NodeId, Node>>,
+    lines: Mutex<OddLines>,
 }
 
 impl Habits {
     pub(crate) fn new(hosts: u32) -> Habits {
-        let nodes = Mutex::default();
-        Habits { hosts, nodes }
+        Habits {
+            hosts,
+            nodes: Mutex::default(),
+            lines: Mutex::default(),
+        }
+    }
+
+    pub(crate) fn lines(&self) -> MutexGuard<'_, OddLines> {
+        self.lines.lock().expect("this mutex is never poisoned")
     }
 
     pub(crate) fn nodes(&self) -> MutexGuard<'_, BTreeMap<NodeId, Node>> {

@@ -372,12 +372,21 @@ impl Recorder {
 
     /// Notes that data from a node has reached another host.
     pub(crate) fn delivered(&self, at: SimTime, from: NodeId, to: Party, bytes: usize) {
+        self.infer(at, |inferred| inferred.delivered(at, from, to, bytes));
+    }
+
+    /// Notes that a node has printed a line.
+    pub(crate) fn printed(&self, at: SimTime, node: NodeId, line: &str) {
+        self.infer(at, |inferred| inferred.printed(at, node, line));
+    }
+
+    fn infer(&self, at: SimTime, step: impl FnOnce(&mut InferredLeader) -> Vec<DerivedEvent>) {
         let state = &mut *self.lock();
         if !state.stopped
             && !state.overflowed
             && let Some(inferred) = &mut state.inferred
         {
-            let mut events = inferred.delivered(at, from, to, bytes);
+            let mut events = step(inferred);
             state.add_watched(None, &mut events);
             state.publish(at, events);
         }

@@ -1,7 +1,9 @@
 //! Notices nodes that may be stuck, before a fault can cure them.
 //!
 //! A node is in doubt if it has not become ready within a failover, and is not hindered or is about
-//! to be stopped. It is also in doubt if one of its [habits](crate::record::habits) has lapsed.
+//! to be stopped. It is also in doubt if one of its [habits](crate::record::habits) has lapsed, or if
+//! it prints [odd lines](crate::record::odd_lines). The leader is in doubt if clients get no result
+//! although nothing hinders the cluster.
 //!
 //! A doubt decides nothing. The engine ends the faults there in another run, which checks the nodes.
 
@@ -10,7 +12,18 @@ use crate::{
     faults::interpreter::Interpreter,
     record::habits::{Habit, Habits},
 };
-use squall_history::{EntryKind, Event, EventKind, EventSubject, NodeId};
+use squall_history::{
+    EffectChange as Change, EntryKind, Event, EventKind, EventSubject, NodeId, Observation, Party,
+};
+use squall_scenario::faults::{self, Family};
+use std::{collections::BTreeSet, time::Duration};
+
+/// The number of operations without a success, and the least time, after which the leader is in doubt.
+const UNSERVED_MIN: usize = 4;
+const UNSERVED_FOR: Duration = Duration::from_millis(300);
+
+/// The longest time for which a fault that slows a node explains its lapses.
+const SLOWED_MAX: Duration = Duration::from_secs(10);
 
 /// The event recorded before the first fault that meets a doubt about a node.
 pub const NODE_IN_DOUBT: Event = Event::custom(&EventKind {
@@ -27,6 +40,85 @@ fn habits(context: &RunContext) -> Option<&Habits> {
         .filter(|_| context.plan.has_ticks())
 }
 
+/// Returns whether no link is cut, and all of the initial nodes run.
+pub(crate) fn is_whole(context: &RunContext) -> bool {
+    let machine = &context.machine;
+    let mut hosts = (1..=context.plan.nodes()).map(|id| machine.node(NodeId(id)));
+    !machine.now_and_cut().1
+        && hosts.all(|host| machine.is_running(host) && !machine.is_paused(host))
+}
+
+/// Returns the nodes whose disk, threads or messages a fault holds up, or has just held up.
+fn slowed_nodes(context: &RunContext) -> BTreeSet<NodeId> {
+    let now = context.now();
+    context.recorder.inspect(|history| {
+        let recent = history
+            .iter()
+            .rev()
+            .take_while(|entry| now.since(entry.t) < SLOWED_MAX);
+        let mut ended = BTreeSet::new();
+        let mut slowed = BTreeSet::new();
+        for entry in recent {
+            let EntryKind::Effect(effect) = &entry.what else {
+                continue;
+            };
+            if effect.is_end() && now.since(entry.t) >= UNSERVED_FOR {
+                ended.insert(&effect.fault.id);
+            }
+            let is_slowing = matches!(
+                effect.change,
+                Change::Disk { .. }
+                    | Change::Shape { .. }
+                    | Change::Said { .. }
+                    | Change::Failpoint { .. }
+            );
+            if is_slowing && effect.is_start() && !ended.contains(&effect.fault.id) {
+                let nodes = (1..=context.plan.nodes()).map(NodeId);
+                slowed.extend(nodes.filter(|id| effect.concerns(Party::Node(*id))));
+            }
+        }
+        slowed
+    })
+}
+
+/// Returns the leader if the operations since the latest disturbance have long had no success.
+fn unserving_leader(context: &RunContext) -> Option<NodeId> {
+    let now = context.now();
+    let is_harmless = |kind: &str| {
+        faults::find(kind).is_some_and(|kind| matches!(kind.family, Family::Load | Family::Admin))
+    };
+    let invoked = context.recorder.inspect(|history| {
+        let mut invoked = Vec::new();
+        for entry in history.iter().rev() {
+            match &entry.what {
+                EntryKind::Invoke { .. } => invoked.push(entry.t),
+                EntryKind::Ok { .. } => return Some(invoked),
+                // A fault may have begun, and explain everything. After a boot, an election takes its time.
+                EntryKind::Effect(effect)
+                    if (effect.took_effect() || effect.is_start() || effect.is_end())
+                        && !is_harmless(&effect.fault.kind) =>
+                {
+                    return effect.is_end().then_some(invoked);
+                }
+                EntryKind::Node {
+                    saw: Observation::Booted { .. },
+                    ..
+                } => return None,
+                EntryKind::Event { event, .. } if *event == NODE_IN_DOUBT => return None,
+                _ => {}
+            }
+        }
+        None
+    })?;
+    let is_long =
+        now.since(*invoked.last()?) >= UNSERVED_FOR.max(context.plan.slowest_failover() / 4);
+    (invoked.len() >= UNSERVED_MIN
+        && is_long
+        && is_whole(context)
+        && slowed_nodes(context).is_empty())
+    .then(|| context.recorder.leader())?
+}
+
 /// Returns whether a habit of `node` has lapsed.
 pub(crate) fn is_lapsing(context: &RunContext, node: NodeId) -> bool {
     habits(context).is_some_and(|habits| {
@@ -37,8 +129,8 @@ pub(crate) fn is_lapsing(context: &RunContext, node: NodeId) -> bool {
     })
 }
 
-/// Returns whether the next fault would probably meet a lapse that has not been recorded.
-pub(crate) fn has_new_lapse(context: &RunContext) -> bool {
+/// Returns whether the next fault would probably meet a doubt that has not been recorded.
+pub(crate) fn has_new_doubt(context: &RunContext) -> bool {
     let machine = &context.machine;
     let is_new = |habit: &Habit| habit.has_lapsed() && !habit.is_recorded;
     let mut lapsed = habits(context).into_iter().flat_map(|habits| {
@@ -50,6 +142,10 @@ pub(crate) fn has_new_lapse(context: &RunContext) -> bool {
         Vec::from_iter(lapsed.map(|(id, _)| machine.node(*id)))
     });
     lapsed.any(|host| machine.is_running(host) && !machine.is_paused(host))
+        || habits(context).is_some_and(|habits| {
+            let has_odd_lines = !habits.lines().suspects.is_empty();
+            has_odd_lines || unserving_leader(context).is_some()
+        })
 }
 
 /// Records each new doubt. Call this just before a fault takes effect, and before it is `stopping` a node.
@@ -64,6 +160,15 @@ pub(crate) fn record(interpreter: &Interpreter, stopping: Option<NodeId>) {
     let (now, is_cut) = machine.now_and_cut();
     let is_unhindered = !is_cut && members.iter().all(is_running);
     let peers = u64::from(context.plan.nodes() - 1);
+    habits.lines().note_fault();
+    let mut suspects = std::mem::take(&mut habits.lines().suspects);
+    suspects.extend(unserving_leader(context));
+    let has_lapse = members.iter().any(|id| is_lapsing(context, *id));
+    let slowed = if has_lapse {
+        slowed_nodes(context)
+    } else {
+        BTreeSet::new()
+    };
     for id in members {
         let is_overdue = (is_unhindered || stopping == Some(id))
             && membership.is_starting(id)
@@ -74,9 +179,10 @@ pub(crate) fn record(interpreter: &Interpreter, stopping: Option<NodeId>) {
         let node = nodes.entry(id).or_default();
         let mut is_new =
             is_active && is_overdue && std::mem::replace(&mut node.unready_boot, boot) != boot;
+        is_new |= is_active && suspects.contains(&id);
         for habit in [&mut node.replies, &mut node.syncs] {
             habit.settle(peers);
-            if !is_active {
+            if !is_active || slowed.contains(&id) {
                 habit.forget_lapse();
             }
             is_new |= habit.has_lapsed() && !std::mem::replace(&mut habit.is_recorded, true);

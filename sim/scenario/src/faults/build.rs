@@ -4,8 +4,8 @@ pub(crate) use super::{
     action::Action,
     clock::Jump,
     damage::{LoseUnsynced, TornWrite},
-    degrade::{Bandwidth, Delay},
-    disk::{IoError, Slow},
+    degrade::{Bandwidth, Delay, Loss, Reorder},
+    disk::{Full, IoError, Slow},
     failpoint::FailpointFault,
     flap::Flap,
     kill::Kill,
@@ -24,8 +24,6 @@ pub(crate) use super::{
 
 use super::{
     clock::{Drift, Skew},
-    degrade::{Loss, Reorder},
-    disk::Full,
     fault::Fault,
     flap::INTERVAL_MIN,
     links::LinkSelector,

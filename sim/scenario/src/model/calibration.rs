@@ -7,9 +7,9 @@ use super::{
 };
 use crate::{
     Decoder, Profile, Vocabulary,
-    language::{Value, arguments, as_written, schema, single_entry, word_value},
+    language::{Value, arguments, as_text, as_written, schema, single_entry, word_value},
     values::{List, Number},
-    yaml::{Kind, Node, emit},
+    yaml::{Diagnostic, Kind, Node, emit},
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
@@ -33,6 +33,8 @@ pub struct Calibration {
     pub failover: Option<Duration>,
     /// The node that acted as the leader, if any.
     pub leader: Option<NodeId>,
+    /// The words that only the winners of elections have printed, if the system reports no leader.
+    pub(crate) leader_line: Option<String>,
     /// The largest tried size of values, in bytes, that the service accepts. It
     /// is 0 if only unpadded values work.
     pub max_value_size: u64,
@@ -125,6 +127,24 @@ word_value!(
     FileCall::ALL.map(|call| (call.name(), call))
 );
 
+/// Words that a line of output contains.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Phrase(pub(crate) String);
+
+impl Value for Phrase {
+    as_text!("text", json!({ "type": "string", "pattern": "\\S" }));
+
+    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        let text = decoder.text(node, "text")?;
+        if text.trim().is_empty() {
+            let mistake = Diagnostic::new(node.place, "`leader_line` would match every line");
+            decoder.mistakes.push(mistake.help("remove it"));
+            return None;
+        }
+        Some(Phrase(text.to_string()))
+    }
+}
+
 type Count = Number<0, 1_000_000_000>;
 type ValueSize = Number<0, 65_536>;
 
@@ -141,6 +161,8 @@ arguments! {
         failover: Option<Duration>,
         /// the number of the node that acts as the leader
         leader: Option<Number<1, 99>>,
+        /// without `leadership`, the words that a node prints when it wins an election. They only aim faults
+        leader_line: Option<Phrase>,
         /// the largest size of values, in bytes, that the service accepts
         max_value_size: ValueSize = Number(0),
         /// the number of keys that work, if the service has only a few fixed ones
@@ -221,6 +243,7 @@ impl Default for Calibration {
             restart: Duration::from_secs(1),
             failover: None,
             leader: None,
+            leader_line: None,
             max_value_size: 0,
             max_keys: None,
             calls_per_operation: 0,
@@ -274,6 +297,7 @@ impl From<CalibrationSection> for Calibration {
             restart: section.restart,
             failover: section.failover,
             leader: section.leader.map(|number| NodeId(number.to_u32())),
+            leader_line: section.leader_line.map(|line| line.0),
             max_value_size: section.max_value_size.0,
             max_keys: section.max_keys.map(Number::to_u32),
             calls_per_operation: section.calls_per_operation.0,
@@ -304,6 +328,7 @@ impl From<&Calibration> for CalibrationSection {
             restart: values.restart,
             failover: values.failover,
             leader: values.leader.map(|node| Number(node.0.into())),
+            leader_line: values.leader_line.clone().map(Phrase),
             max_value_size: Number(values.max_value_size),
             max_keys: values.max_keys.map(|keys| Number(keys.into())),
             calls_per_operation: Number(values.calls_per_operation),

@@ -12,7 +12,7 @@ use squall_history::calls::CallFilter;
 use std::collections::BTreeSet;
 
 words! {
-    /// A sequence of faults that tests one mechanism.
+    /// The name of a backbone, or of a backbone with a layer.
     pub(crate) enum Chain, "a chain" {
         CrashAtCall = "crash-at-call",
         CrashInRecovery = "crash-in-recovery",

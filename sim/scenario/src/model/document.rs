@@ -1,7 +1,7 @@
 //! The top-level keys of a scenario file, and the checks that involve several of them.
 
 use super::{
-    calibration::{AssertionSite, CalibrationSection, CalibrationSetting, SiteSection},
+    calibration::{AssertionSite, CalibrationSection, CalibrationSetting, Phrase, SiteSection},
     clients::{ClientOptions, Sticky},
     cluster::{Cluster, Disk, Zones},
     cluster_section::{ClusterSection, NetworkSection, Settings},
@@ -95,6 +95,9 @@ arguments! {
         /// whether a run of binaries wakes every 50 ms, where experiments can branch from it. Only such a
         /// run looks for stuck nodes, and ends its overtime after a crash
         ticks: PlanOnly<bool>,
+        /// the words by which a run without `leadership` recognizes the winner of an election. They
+        /// only aim faults
+        leader_line: PlanOnly<Phrase>,
         /// the system under test. If omitted, the first system that `squall list systems` prints
         system: Option<SystemName>,
         /// the `name` of the system file that the plan was made for
@@ -454,6 +457,7 @@ impl Spec {
             seed: PlanOnly(self.seed.as_ref().map(named)),
             world_seed: PlanOnly(world_seed.map(Number)),
             setup_seed: PlanOnly(self.setup_seed.map(Number)),
+            leader_line: PlanOnly(self.leader_line.clone().map(Phrase)),
             ticks: PlanOnly(self.ticks.then_some(true)),
             system: self.names_system.then(|| SystemName(self.system.clone())),
             system_file: PlanOnly(self.system_file.as_ref().map(named)),

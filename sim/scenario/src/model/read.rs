@@ -326,6 +326,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node, check_swarm: Swarm
         regression: document.regression.map(Into::into),
         seed: document.seed.0.map(|seed| seed.0),
         setup_seed: document.setup_seed.0.map(|seed| seed.0),
+        leader_line: document.leader_line.0.map(|line| line.0),
         ticks: document.ticks.0 == Some(true),
         warm_up: document.warm_up.0,
         test: document.test.0,

@@ -294,6 +294,7 @@ impl Spec {
             seed: _,
             setup_seed: _,
             ticks: _,
+            leader_line: _,
             warm_up: _,
         } = self;
         let mut all = Vec::new();

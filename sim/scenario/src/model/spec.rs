@@ -120,6 +120,8 @@ pub struct Spec {
     pub(crate) setup_seed: Option<u64>,
     /// See [`Spec::has_ticks`].
     pub(crate) ticks: bool,
+    /// See [`Spec::leader_line`].
+    pub(crate) leader_line: Option<String>,
     /// The work that clients do in the setup phase.
     pub(crate) warm_up: Option<super::warm_up_section::WarmUp>,
     /// The `regression` section of a plan that is run under several timing seeds.

@@ -395,10 +395,12 @@ impl Probes<'_, '_> {
             let run = self.lose(&Target::LEADER)?;
             self.values.leader = run.leader(&self.base.0);
             if self.values.leader.is_some() {
-                if let Some(pattern) = &run.winner_pattern {
+                if let Some(winner) = &run.winner {
+                    self.values.leader_line = Some(winner.phrase.clone());
                     self.note(format!(
-                        "to aim faults at the moment of an election, add `leadership: {{ leader: \
-                         '{pattern}' }}` to the system file. Only the winners printed that"
+                        "faults are aimed at the node that prints `{}`. To let checkers rely on \
+                         that too, add `leadership: {{ leader: '{}' }}` to the system file",
+                        winner.phrase, winner.pattern
                     ));
                 }
                 return self.add_failover(&run);

@@ -217,9 +217,9 @@ pub struct Observed {
     /// The leader that was last inferred after the fault [`LAST`].
     #[serde(skip)]
     successor: Option<NodeId>,
-    /// A pattern for the line that only the winner of an election prints.
+    /// The line that only the winner of an election prints.
     #[serde(default)]
-    pub(super) winner_pattern: Option<String>,
+    pub(super) winner: Option<winners::Proposal>,
     /// True if some write is not the execution of a command.
     #[serde(skip)]
     has_other_writes: bool,
@@ -340,6 +340,7 @@ impl Observed {
             node: Some(old),
         }) = self.effect(LAST)
             && let Some(outage) = self.outage()
+            && let Some(new) = self.successor
         {
             let lines = lines.into_iter().map(|(at, node, text)| winners::Line {
                 at: elapsed(at),
@@ -347,7 +348,7 @@ impl Observed {
                 text,
             });
             let period = [lost, lost + outage];
-            self.winner_pattern = winners::pattern(lines.collect(), period, old, self.successor);
+            self.winner = winners::propose(lines.collect(), period, old, new);
         }
     }
 

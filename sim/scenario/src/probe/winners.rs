@@ -1,7 +1,9 @@
-//! Proposes `leadership.leader` from the words that only the winners of elections print.
+//! Finds the words that only the winners of elections print.
 //!
-//! The proposal is only a note. A pattern decides verdicts once the user has put it in the system file.
+//! They aim faults if the traffic confirms both winners of a probe. They decide verdicts only once the
+//! user has put them in the system file.
 
+use serde::{Deserialize, Serialize};
 use squall_collections::DynSort;
 use squall_history::NodeId;
 use std::{collections::BTreeSet, time::Duration};
@@ -19,8 +21,12 @@ pub(super) struct Line {
     pub(super) text: String,
 }
 
-struct Proposal {
-    pattern: String,
+/// What the winners print.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Proposal {
+    pub(super) phrase: String,
+    /// The regular expression for `leadership.leader`.
+    pub(super) pattern: String,
     /// True if it has one of the [`TITLES`].
     has_title: bool,
 }
@@ -47,14 +53,14 @@ fn number_after(phrase: &str, line: &str) -> Option<u64> {
         .ok()
 }
 
-/// Returns a regular expression for the line of a winner. The leader `old` was lost at the start of
-/// `outage`, and `new` is its successor, if that is known.
-pub(super) fn pattern(
+/// Returns the line of a winner. The leader `old` was lost at the start of `outage`, and the traffic
+/// shows that `new` is its successor.
+pub(super) fn propose(
     mut lines: Vec<Line>,
     outage: [Duration; 2],
     old: NodeId,
-    new: Option<NodeId>,
-) -> Option<String> {
+    new: NodeId,
+) -> Option<Proposal> {
     lines.dyn_sort_by_key(|line| line.at);
     let [lost, served] = outage;
     let during = lines
@@ -74,14 +80,15 @@ pub(super) fn pattern(
             let is_of_winners = matching.len() <= LINES_MAX
                 && first.node == old
                 && after.len() == 1
-                && new.is_none_or(|winner| winner == second.node);
+                && second.node == new;
             let terms = [first, second].map(|line| number_after(&phrase, &line.text));
             let has_term = phrase.ends_with("term") && terms[0].is_some() && terms[0] < terms[1];
             let group = if has_term { r" (?<term>\d+)" } else { "" };
             let lowercase = phrase.to_lowercase();
             let has_title = lowercase.split(' ').any(|word| TITLES.contains(&word));
             is_of_winners.then(|| Proposal {
-                pattern: phrase + group,
+                pattern: format!("{phrase}{group}"),
+                phrase,
                 has_title,
             })
         });
@@ -91,7 +98,7 @@ pub(super) fn pattern(
         .iter()
         .find(|proposal| proposal.has_title)
         .or(all.last());
-    best.map(|proposal| proposal.pattern.clone())
+    best.cloned()
 }
 
 #[cfg(test)]
@@ -105,12 +112,8 @@ mod tests {
             text: text.into(),
         };
         let outage = [10, 20].map(Duration::from_secs);
-        pattern(
-            lines.iter().map(line).collect(),
-            outage,
-            NodeId(1),
-            Some(NodeId(2)),
-        )
+        let lines = lines.iter().map(line).collect();
+        propose(lines, outage, NodeId(1), NodeId(2)).map(|proposal| proposal.pattern)
     }
 
     #[test]

@@ -5,8 +5,8 @@ use crate::{
     faults::{Fault, PlannedAction, build},
     language::PlanRng,
     model::{
-        Aim, CANDIDATES_PER_RUN, Chain, FAULTS_MAX, Growth, Nodes, PlannedStart, PlannedTrigger,
-        Scenario, ScheduledFault, When,
+        Aim, CANDIDATES_PER_RUN, FAULTS_MAX, Growth, Nodes, PlannedStart, PlannedTrigger, Scenario,
+        ScheduledFault, When,
     },
     reachability::is_sharded,
     values::{Span, span},
@@ -67,8 +67,8 @@ pub(crate) struct Draft<'s> {
     pub(crate) is_short: bool,
     /// Whether the run tests one mechanism, which random faults would disturb.
     pub(crate) is_focused: bool,
-    /// The chain that the run concentrates on.
-    pub(crate) chain: Option<Chain>,
+    /// Whether the run has faults on single messages, which need a setup of their own.
+    pub(crate) holds_messages: bool,
     /// Whether faults may wait for an event that the run cannot cause. They are then removed.
     pub(crate) may_lack_causes: bool,
     /// The latest time at which a fault of a sequence can end.
@@ -82,6 +82,9 @@ impl<'s> Draft<'s> {
         plan.sensitivity_canary = None;
         plan.seed = Some(turn.to_string());
         plan.ticks = plan.can_branch();
+        if let Some(calibration) = scenario.calibration().filter(|_| plan.can_infer_leader()) {
+            plan.leader_line.clone_from(&calibration.leader_line);
+        }
         // All tests of a program share one setup phase.
         if plan.has_setup_phase() && !plan.runs_test() {
             let spacing = if plan.swarm_shape.feedback {
@@ -109,7 +112,7 @@ impl<'s> Draft<'s> {
             claimed: Vec::new(),
             is_short: false,
             is_focused: false,
-            chain: None,
+            holds_messages: false,
             may_lack_causes: false,
             sequences_end: Duration::ZERO,
         }

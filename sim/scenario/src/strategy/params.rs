@@ -1,10 +1,7 @@
 //! Draws the parameters in `swarm.params` and, with chains, those that the system marks as varied.
 
 use super::{Strategy, warm_up::is_fresh};
-use crate::{
-    model::{Chain, Scenario},
-    strategy::Draft,
-};
+use crate::{model::Scenario, strategy::Draft};
 use squall_history::stream;
 
 pub(super) struct VariedParams;
@@ -22,7 +19,7 @@ impl Strategy for VariedParams {
         let shape = &scenario.swarm_shape;
         // Other values would need another setup phase, so the seeds that share one draw the same.
         let warm_up = plan.warm_up.as_ref().map(|warm_up| warm_up.writes.0);
-        let messages = draft.chain == Some(Chain::OneMessage);
+        let messages = draft.holds_messages;
         let setup = format!("{:?}", (draft.nodes, plan.cpus, warm_up, messages));
         let (seed, kind) = plan
             .setup_seed

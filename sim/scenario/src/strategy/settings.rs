@@ -9,9 +9,12 @@ mod cluster;
 mod focus;
 mod load;
 
-use super::pace::Pace;
+use super::{
+    chains::{Backbone, Shape},
+    pace::Pace,
+};
 use crate::{
-    model::{Chain, Condition, Scenario, Vary},
+    model::{Chain, Condition, Layer, Scenario, Vary},
     site_faults::Combination,
     strategy::Draft,
 };
@@ -107,25 +110,25 @@ pub(super) fn draw_condition(draft: &mut Draft<'_>, condition: Condition) {
     }
 }
 
-/// Draws the condition `more-nodes`, unless the run has a `chain` that has no use for them.
-pub(super) fn draw_size(draft: &mut Draft<'_>, chain: Option<Chain>) {
-    use Chain::*;
+/// Draws the condition `more-nodes`, unless the run has a `shape` that has no use for them.
+pub(super) fn draw_size(draft: &mut Draft<'_>, shape: Option<&Shape>) {
     let mut binary = draft.plan.profile.binary.iter();
     let may_grow = binary.all(|binary| binary.lists_peers && binary.roles.is_empty())
         && (2..=5).contains(&draft.nodes);
-    let is_useful = matches!(
-        chain,
-        None | Some(Failover | StaleLeader | NextLeader | Election | Action | Random)
-    );
+    let is_useful = shape.is_none_or(|shape| match shape.backbone {
+        Backbone::Rounds => !shape.holds_messages,
+        Backbone::Steady => shape.main_layer() == Some(Layer::Actions),
+        Backbone::Site | Backbone::Alone => shape.chain == Chain::Random,
+    });
     if may_grow && is_useful && select(draft, Condition::MoreNodes, 3).is_some() {
         draft.nodes += 2;
     }
 }
 
-/// Draws the open settings for a run that concentrates on `chain`, and returns the run's pace.
+/// Draws the open settings for a run of this `shape`, and returns the run's pace.
 pub(super) fn draw_open(
     draft: &mut Draft<'_>,
-    chain: Chain,
+    shape: &Shape,
     due: Option<Combination>,
     rng: &mut SeededStream,
 ) -> Pace {
@@ -144,7 +147,7 @@ pub(super) fn draw_open(
         measured: draft.plan.cluster.clone(),
         nodes: draft.nodes,
         plan: &mut draft.plan,
-        chain,
+        shape,
         rng,
     };
     for Setting { path, preset } in TABLE {

@@ -4,7 +4,7 @@
 //! A run gets two to four restarts, depending on their cost. If the load makes the service write a
 //! file, about half of them follow the response to such a request.
 
-use super::{Strategy, pace::Pace, settings};
+use super::{Strategy, chains::Shape, pace::Pace, settings};
 use crate::{
     SiteCause,
     faults::{
@@ -61,7 +61,7 @@ impl Strategy for UnseenRestarts {
             return;
         }
         let mut rng = draft.stream("swarm unseen restarts");
-        let pace = settings::draw_open(draft, Chain::CrashAfterReply, None, &mut rng);
+        let pace = settings::draw_open(draft, &Shape::bare(Chain::CrashAfterReply), None, &mut rng);
         draft.plan.swarm_shape.chains = None;
         draft.is_focused = true;
         let restarts = draw(&draft.plan, &pace, draft.nodes, &mut rng);

@@ -12,7 +12,7 @@
 use super::Strategy;
 use crate::{
     SiteCause,
-    model::{Chain, Load, Scenario, WarmUp},
+    model::{Load, Scenario, WarmUp},
     strategy::Draft,
     values::Number,
     workloads::{self, SharedArgument, Workload, value_size, weights, with_weights},
@@ -80,7 +80,7 @@ struct Depth {
 fn is_usual(draft: &Draft<'_>) -> bool {
     draft.plan.cpus == draft.scenario.cpus
         && draft.nodes == draft.scenario.cluster.smallest()
-        && draft.chain != Some(Chain::OneMessage)
+        && !draft.holds_messages
 }
 
 /// Returns whether the run starts with young files.

@@ -111,6 +111,11 @@ pub(crate) fn may_hold(workload: &dyn Workload, service: &Service) -> bool {
     events.any(|entry| (entry.never)(&workload.asks()).is_none())
 }
 
+/// Returns whether that holds for any of the workloads.
+pub(crate) fn has_locks(workloads: &[Box<dyn Workload>], service: &Service) -> bool {
+    (workloads.iter()).any(|workload| may_hold(&**workload, service))
+}
+
 /// Returns whether the operation at this index of the workload's `mix` may write.
 pub(crate) fn may_write(workload: &dyn Workload, op: usize) -> bool {
     let alone = with_weights(workload, |i| u64::from(i == op));

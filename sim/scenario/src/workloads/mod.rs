@@ -11,7 +11,9 @@ mod source;
 mod workload;
 
 pub use crate::vocabulary::{Probe, Rename, ScriptSyntax, WorkloadKind};
-pub(crate) use adjust::{SharedArgument, may_hold, may_write, value_size, weights, with_weights};
+pub(crate) use adjust::{
+    SharedArgument, has_locks, may_hold, may_write, value_size, weights, with_weights,
+};
 pub use commands::COMMANDS;
 pub(crate) use commands::Commands;
 pub use common::{Clients, DEFAULT_PACING, Keys, Mix, MixOperations, Pacing};

@@ -7,7 +7,9 @@ use squall_history::{
     calls::{CallFilter, FileCall, NodeCall, Side, matches_pattern, parse_trigger},
 };
 use squall_report::{GoalKind, RunResult};
-use squall_scenario::{Plan, Scenario, Site, SiteCause, TriedCombinations, tried_combinations};
+use squall_scenario::{
+    Plan, Scenario, Site, SiteCause, TriedCombinations, reach_of_layers, tried_combinations,
+};
 use std::collections::BTreeMap;
 
 /// Adds the coverage of a run to its result: its writes, assertions and commands and, if the
@@ -34,6 +36,12 @@ pub(crate) fn note_coverage(
             .get(&command.to_string())
             .map_or(0, |counts| counts.ok);
         result.note_goal(GoalKind::Command, &command.name, passed);
+    }
+    for layer in reach_of_layers(scenario, plan, history) {
+        result.note_goal(GoalKind::Layer, layer.name, layer.has_landed.into());
+        if layer.has_met_failover {
+            result.note_goal(GoalKind::LayerAtFailover, layer.name, 1);
+        }
     }
     let triggers = triggers(plan, history);
     if let Some(calibration) = scenario.calibration() {

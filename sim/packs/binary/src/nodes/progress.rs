@@ -106,6 +106,7 @@ impl Progress {
     pub(crate) fn on_line(&self, kind: &NodeKind, line: &str) {
         let shown = self.secrets.hide(line);
         self.output().push(&kind.fatal, now(), &shown);
+        self.reporter.report_line(&shown);
         if is_lead(&shown) {
             self.reporter
                 .report_error_line(generalize(&shorten(&shown)));

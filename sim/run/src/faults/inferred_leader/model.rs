@@ -7,6 +7,9 @@
 //! * if there is no single hub, by acknowledging all recent writes;
 //! * while the previous leader is absent, by acknowledging one write, or by starting two round trips
 //!   in quick succession, such as a vote and the first append.
+//!
+//! A node that announces its win leads at once. Such announcements replace the last rule, which is only
+//! a quick guess. The other two still correct a false one.
 
 use squall_history::{NodeId, SimTime};
 use std::{
@@ -84,6 +87,8 @@ pub(super) struct Model {
     streak: Option<(NodeId, u32)>,
     /// True once nodes other than the leader are known to acknowledge writes.
     forwards: bool,
+    /// True once a node has announced a win.
+    has_announcements: bool,
 }
 
 impl Model {
@@ -145,7 +150,7 @@ impl Model {
             .extend_exchange(now, from, to)
             .filter(|_| !is_handshake)
         {
-            Some(initiator) if self.is_leader_absent(now) && !self.has_coordinator() => {
+            Some(initiator) if self.may_guess(now) && !self.has_coordinator() => {
                 self.elect(now, initiator)
             }
             _ => self.review(now),
@@ -170,11 +175,21 @@ impl Model {
             .filter(|(id, _)| *id == server)
             .map_or(0, |(_, count)| count);
         self.streak = Some((server, earlier + 1));
-        if self.is_leader_absent(now) && !(self.forwards || may_have_forwarded || may_be_deposed) {
+        if self.may_guess(now) && !(self.forwards || may_have_forwarded || may_be_deposed) {
             self.elect(now, server)
         } else {
             self.review(now)
         }
+    }
+
+    /// Notes that a node has printed the line of a winner.
+    pub(super) fn announced(&mut self, now: SimTime, id: NodeId) {
+        self.has_announcements = true;
+        self.elect(now, id);
+    }
+
+    fn may_guess(&self, now: SimTime) -> bool {
+        !self.has_announcements && self.is_leader_absent(now)
     }
 
     fn node(&mut self, id: NodeId) -> &mut Node {

@@ -4,7 +4,7 @@ use super::model::Model;
 use squall_history::{NodeId, SimTime};
 
 /// Plays rounds of steps, 100 ms apart. `1>2` is a message, `1=2` is a large one, `1!` acknowledges a
-/// write, and `1x` stops a node.
+/// write, `1w` announces a win, and `1x` stops a node.
 struct Cluster {
     model: Model,
     now: u64,
@@ -43,6 +43,7 @@ impl Cluster {
             b'>' => self.model.delivered(now, node(0), node(2), 20),
             b'=' => self.model.delivered(now, node(0), node(2), 80),
             b'!' => self.model.acknowledged(now, node(0), start),
+            b'w' => self.model.announced(now, node(0)),
             _ => self.model.set_running(node(0), false),
         }
         self.leaders.extend(self.model.leader().map(|id| id.0));
@@ -81,4 +82,16 @@ fn a_leaderless_cluster_yields_only_a_guess() {
     assert!(cluster.play(20, writes).is_empty());
     cluster.play(1, "1x 3x");
     assert_eq!(cluster.model.best_guess(), Some(NodeId(2)));
+}
+
+#[test]
+fn an_announced_win_counts_at_once_and_the_traffic_corrects_a_false_one() {
+    let mut cluster = Cluster::new(3);
+    let led_by_one = "1=2 1=3 2>1 3>1 1!";
+    assert_eq!(cluster.play(12, led_by_one), [1]);
+    assert_eq!(cluster.play(1, "3w"), [1, 3]);
+    assert_eq!(cluster.play(12, led_by_one), [1, 3, 1]);
+    // A candidate that loses makes two round trips too.
+    assert_eq!(cluster.play(1, "1x,,2>3 3>2 2>3 3>2"), [1, 3, 1]);
+    assert_eq!(cluster.play(1, "3w"), [1, 3, 1, 3]);
 }

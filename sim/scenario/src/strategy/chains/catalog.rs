@@ -1,95 +1,77 @@
-//! The kinds of chain, and the systems that each applies to.
-//!
-//! With `chains: all`, rounds get three fifths of a cluster's seeds. `crash-after-reply`,
-//! `late-messages`, `lost-reply`, `clock` and `long-tail` then get few, because rounds have most of
-//! their faults.
+//! The backbones and the layers that apply to a system, and the order in which seeds take them.
 
-use super::{actions, allowed::allows, assertions, concurrency, deploy, stack, timeline::Timeline};
+use super::{actions::requests, allowed::allows, assertions, deploy, stack, stalls::ways_to_stall};
 use crate::{
     Decoder,
     faults::build::{
         Delay, HoldMessages, IoError, Jump, Kill, Kind, Partition, Pause, Preempt,
-        ResetConnections, Stop, TornWrite,
+        ResetConnections, Slow, Spike, Stop, TornWrite,
     },
     language::default_arguments,
-    model::{Chain, Chains, Scenario, Swarm, SwarmShape},
-    workloads::may_hold,
+    model::{Chain, Chains, Layer, Scenario, Swarm, SwarmShape},
+    workloads::has_locks,
     yaml::{Diagnostic, SourceLocation},
 };
 use squall_collections::DynSort;
 use squall_history::stream;
 
-/// The way in which a chain takes part in a search.
-struct Entry<'p> {
-    /// The number of seeds that it gets in each round.
-    turns: u32,
-    /// The kind of fault without which it would test nothing.
-    needs: Option<&'static str>,
-    draw: fn(&mut Timeline<'p>),
+/// The seeds in each round for a named chain that has no fixed number of them.
+const NAMED_TURNS: u32 = 3;
+
+impl Layer {
+    fn applies(self, scenario: &Scenario) -> bool {
+        let allows_any = |kinds: &[&str]| kinds.iter().any(|kind| allows(scenario, kind));
+        match self {
+            Layer::DiskErrors => allows_any(&[IoError::NAME]),
+            Layer::SlowDisks => allows_any(&[Slow::NAME]),
+            Layer::Stalls => !ways_to_stall(scenario).is_empty(),
+            Layer::Clocks => allows_any(&[Jump::NAME]),
+            Layer::Messages => {
+                allows_any(&[Delay::NAME, ResetConnections::NAME, HoldMessages::NAME])
+            }
+            Layer::Actions => !requests(scenario).is_empty(),
+            // A test need not survive its own interruption.
+            Layer::Clients => {
+                scenario.command_clients().is_empty() && allows_any(&[Pause::NAME, Kill::NAME])
+            }
+            Layer::Bursts => allows_any(&[Spike::NAME]),
+        }
+    }
+}
+
+/// Returns the layers that the scenario's runs may have: all that apply, or those of its named chains.
+pub(crate) fn layers_of(scenario: &Scenario) -> Vec<Layer> {
+    let chains = scenario.swarm_shape.chains.as_ref();
+    let chains = chains.filter(|_| scenario.swarm.is_some() && !scenario.workloads.is_empty());
+    let all = chains.into_iter().flat_map(Chains::list);
+    let mut layers = Vec::from_iter(all.flat_map(|chain| chain.meaning().layers).copied());
+    layers.dyn_sort();
+    layers.dedup();
+    layers.retain(|layer| layer.applies(scenario));
+    layers
 }
 
 impl Chain {
-    fn entry<'p>(self) -> Entry<'p> {
-        let kill = Some(Kill::NAME);
-        let partition = Some(Partition::NAME);
-        let entry = |turns, needs, draw: fn(&mut Timeline<'p>)| Entry { turns, needs, draw };
-        match self {
-            Chain::CrashAtCall => entry(5, kill, Timeline::crash_at_call),
-            Chain::CrashInRecovery => entry(3, kill, Timeline::crash_in_recovery),
-            Chain::CrashAfterReply => entry(3, kill, Timeline::crash_after_reply),
-            Chain::TornWrite => entry(2, Some(TornWrite::NAME), Timeline::torn_write),
-            Chain::DiskError => entry(4, Some(IoError::NAME), Timeline::disk_error),
-            Chain::Soak => entry(1, kill, Timeline::soak),
-            // These have rounds, which fill a whole run.
-            Chain::Failover | Chain::StaleLeader | Chain::Election => entry(9, partition, |_| {}),
-            Chain::NextLeader => entry(12, partition, |_| {}),
-            Chain::OneMessage => entry(6, Some(HoldMessages::NAME), |_| {}),
-            Chain::LaggingNode => entry(3, partition, Timeline::lagging_node),
-            Chain::LateMessages => entry(2, Some(Delay::NAME), Timeline::late_messages),
-            Chain::LostReply => entry(3, Some(ResetConnections::NAME), Timeline::lost_reply),
-            Chain::Clock => entry(2, Some(Jump::NAME), Timeline::clock),
-            Chain::Race => entry(5, None, Timeline::race),
-            Chain::AtAssertion => entry(5, None, Timeline::at_assertion),
-            Chain::Deploy => entry(3, Some(Stop::NAME), Timeline::deploy),
-            // These also have seeds of their own, in `StackCases`.
-            Chain::Dependency => entry(1, None, |timeline| {
-                timeline.any_stack_case(Chain::Dependency)
-            }),
-            Chain::BetweenCalls => entry(1, None, |timeline| {
-                timeline.any_stack_case(Chain::BetweenCalls)
-            }),
-            Chain::LongTail => entry(3, partition, Timeline::long_tail),
-            Chain::Stall => entry(2, None, Timeline::stall),
-            Chain::AbsentClient => entry(3, Some(Pause::NAME), Timeline::absent_client),
-            Chain::Action => entry(5, None, Timeline::action),
-            // The swarm's picked kinds fill this time.
-            Chain::Random => entry(1, None, |timeline| {
-                timeline.wait(timeline.pace.failover * 8)
-            }),
-        }
-    }
-
-    pub(super) fn draw(self, timeline: &mut Timeline<'_>) {
-        timeline.chain = self.name();
-        (self.entry().draw)(timeline);
-    }
-
-    /// Returns whether the chain replaces leader after leader.
-    pub(crate) fn has_rounds(self) -> bool {
+    /// Returns the kind of fault without which the chain would test nothing.
+    fn needs(self) -> Option<&'static str> {
         use Chain::*;
-        matches!(
-            self,
-            Failover | StaleLeader | NextLeader | Election | OneMessage
-        )
-    }
-
-    /// Returns whether the chain needs many writes more than it needs reads.
-    pub(crate) fn tests_storage(self) -> bool {
-        use Chain::*;
-        matches!(
-            self,
-            CrashAtCall | CrashInRecovery | TornWrite | DiskError | Soak | LaggingNode | LongTail
-        )
+        Some(match self {
+            CrashAtCall | CrashInRecovery | CrashAfterReply | Soak => Kill::NAME,
+            Failover | StaleLeader | Election | NextLeader | LaggingNode | LongTail => {
+                Partition::NAME
+            }
+            TornWrite => self::TornWrite::NAME,
+            DiskError => IoError::NAME,
+            OneMessage => HoldMessages::NAME,
+            LateMessages => Delay::NAME,
+            LostReply => ResetConnections::NAME,
+            Clock => Jump::NAME,
+            Deploy => Stop::NAME,
+            AbsentClient => Pause::NAME,
+            Race | AtAssertion | Dependency | BetweenCalls | Stall | Action | Random => {
+                return None;
+            }
+        })
     }
 
     /// Returns the reason why the chain does not apply to a cluster of `nodes` nodes, if any.
@@ -109,20 +91,17 @@ impl Chain {
         if self == Chain::Deploy && deploy::guaranteed_nodes(scenario, nodes).is_empty() {
             return Some("it needs `guarantees.graceful_restarts` in the system file".to_string());
         }
-        if self == Chain::Action && actions::requests(scenario).is_empty() {
+        if self == Chain::Action && requests(scenario).is_empty() {
             let reason = "it needs the fault `action` and `actions` in the system file, or a \
                 fault of the family `admin` or `membership`";
             return Some(reason.to_string());
         }
-        if self == Chain::AbsentClient
-            && !scenario
-                .workloads
-                .iter()
-                .any(|workload| may_hold(&**workload, &scenario.service))
-        {
+        if self == Chain::AbsentClient && !has_locks(&scenario.workloads, &scenario.service) {
             return Some("it needs a workload whose clients hold locks".to_string());
         }
-        if self == Chain::Stall && concurrency::ways_to_stall(scenario).is_empty() {
+        if self == Chain::Stall
+            && !(Layer::Stalls.applies(scenario) || allows(scenario, Slow::NAME))
+        {
             return Some("it needs the fault `preempt`, `failpoint` or `disk-slow`".to_string());
         }
         if self == Chain::TornWrite && allows(scenario, Kill::NAME) && scenario.swarm_cuts_power() {
@@ -131,7 +110,8 @@ impl Chain {
         }
         let is_named = scenario.swarm_shape.chains != Some(Chains::All);
         let lacks_peers = nodes == 1 || (scenario.is_stack_without_peers() && !is_named);
-        let needs = self.entry().needs;
+        // With `chains: all`, any layer makes steady load worth a run.
+        let needs = self.needs().filter(|_| is_named || self != Chain::Soak);
         let stalls_peers = self == Chain::Stall && (nodes > 1 || !allows(scenario, Preempt::NAME));
         let needs_peers = matches!(needs, Some(Partition::NAME | HoldMessages::NAME));
         if lacks_peers && (needs_peers || stalls_peers) {
@@ -152,18 +132,15 @@ pub(in crate::strategy) struct Turn {
 
 /// Returns the turns of all applicable chains.
 pub(in crate::strategy) fn turns(scenario: &Scenario, nodes: u32) -> Vec<Turn> {
-    use Chain::*;
     let chains = scenario.swarm_shape.chains.iter().flat_map(Chains::list);
     let chains = Vec::from_iter(chains.filter(|chain| chain.why_unfit(scenario, nodes).is_none()));
     let is_named = scenario.swarm_shape.chains != Some(Chains::All);
-    let has_rounds = !is_named && chains.iter().any(|chain| chain.has_rounds());
+    let has_rounds = !is_named && chains.contains(&Chain::Failover);
     let turns = |chain: Chain| {
-        let count = match chain {
-            // Each chain that a scenario names matters to it.
-            _ if is_named && chain.has_rounds() => 3,
-            // Rounds have most of their faults.
-            CrashAfterReply | LateMessages | LostReply | Clock | LongTail if has_rounds => 1,
-            _ => chain.entry().turns,
+        let count = match chain.meaning().turns[usize::from(!has_rounds)] {
+            0 if is_named => NAMED_TURNS,
+            _ if is_named && chain == Chain::Soak => 1,
+            count => count,
         };
         (0..count).map(move |turn| Turn {
             chain,

@@ -294,21 +294,4 @@ impl Timeline<'_> {
         self.wait(if self.nodes > 1 { failover } else { down });
         self.recover();
     }
-
-    /// Writes enough for several rotations and snapshots, with restarts in between.
-    pub(super) fn soak(&mut self) {
-        let limit = self.cost + self.pace.budget(self.nodes) * 3;
-        for _ in 0..24 {
-            let writes = self.pace.cycle() * self.pick(&[1, 1, 2, 5]) / 4;
-            self.rush(self.time_for(writes));
-            if self.one_in(3) {
-                self.stop(&Target::All);
-            } else {
-                self.restart(&Target::All);
-            }
-            if self.cost > limit {
-                break;
-            }
-        }
-    }
 }

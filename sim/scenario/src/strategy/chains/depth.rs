@@ -7,7 +7,7 @@
 //! the rotation. A run does neither if its clients are pinned or run commands, or if the writes
 //! would cost more than a typical run.
 
-use super::timeline::Timeline;
+use super::{policy::Demand, timeline::Timeline};
 use crate::model::Chain;
 
 impl Timeline<'_> {
@@ -24,10 +24,9 @@ impl Timeline<'_> {
     /// Often keeps a follower away during the rotation, so that `main` meets it while it catches up.
     pub(super) fn lag_across_rotation(&mut self, main: Chain) {
         use Chain::*;
-        let is_disturbed = matches!(
-            main,
-            LaggingNode | LongTail | Soak | Race | Random | StaleLeader
-        );
+        let is_disturbed = matches!(main, LaggingNode | LongTail | Random)
+            || self.demand == Demand::Contention
+            || (main == Soak && self.demand == Demand::Storage);
         let Some(writes) = self.lacking_writes().filter(|_| !is_disturbed) else {
             return;
         };

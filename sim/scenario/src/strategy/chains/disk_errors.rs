@@ -90,7 +90,12 @@ impl Timeline<'_> {
     }
 
     /// Draws the way in which an access fails.
-    fn failure(&mut self, target: &Target, access: DiskAccess, length: Duration) -> IoError {
+    pub(super) fn failure(
+        &mut self,
+        target: &Target,
+        access: DiskAccess,
+        length: Duration,
+    ) -> IoError {
         let mut failure = build::io_error(target, access, length);
         failure.once = true;
         if access == DiskAccess::Read {

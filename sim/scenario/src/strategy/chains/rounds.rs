@@ -1,4 +1,4 @@
-//! The chains that replace leader after leader.
+//! The backbone that replaces leader after leader.
 //!
 //! A round has four parts, and draws the moves of each anew:
 //!
@@ -7,14 +7,14 @@
 //! ```
 //!
 //! A removed node stays away until the quorum needs it, so it returns with an old log and old
-//! beliefs. The chains differ only in the moves that they favour.
+//! beliefs. Runs differ in the moves that they favour.
 //!
 //! A move is small and knows no bug. Each round draws its moves anew, because a budget may hold
 //! only a few runs. A run also has *favourites*, which three rounds in four have: with equal odds,
 //! three terms in a row would rarely have the same rare move. Rounds send their own writes and
 //! reads under a light load, because operations cost more than elections do.
 //!
-//! An inferred leader is known only after its first messages, because one round trip does not
+//! Unless a line of output reveals it, a leader is known only after its first messages, because one round trip does not
 //! distinguish a vote from any other request. A brief term therefore follows the calls: the first
 //! follower to change a file is the candidate, the next messages to it are votes, and its next send
 //! is that of a leader. A wrong guess wastes only that round.
@@ -23,7 +23,7 @@
 //! the previous leader again.
 
 use super::{
-    actions::requests,
+    landings::ActiveLayer,
     timeline::{Timeline, call},
 };
 use crate::{
@@ -31,7 +31,7 @@ use crate::{
     faults::build::{
         self, Delay,
         Direction::{Both, From, To},
-        DropMessages, Flap, HoldMessages, Kill, Kind, Links, Pause, Selector, Shape, Word,
+        Flap, Kill, Kind, Links, Pause, Shape, Word,
     },
     model::Chain,
     values::span,
@@ -112,6 +112,14 @@ const MOVES: &[Odds] = {
     ]
 };
 
+/// The sets of favourites among which a run of `failover` draws, with their weights.
+const STYLES: [(Chain, usize); 4] = [
+    (Chain::Failover, 5),
+    (Chain::StaleLeader, 3),
+    (Chain::NextLeader, 4),
+    (Chain::Election, 3),
+];
+
 struct Rounds<'t, 'p> {
     timeline: &'t mut Timeline<'p>,
     /// The moves that most rounds have. A bug often needs the same one in several terms.
@@ -137,8 +145,18 @@ impl DerefMut for Rounds<'_, '_> {
 }
 
 /// Plays rounds until the run has cost `budget`.
-pub(super) fn play(timeline: &mut Timeline<'_>, main: Chain, budget: u64) {
-    timeline.chain = main.name();
+pub(super) fn play(
+    timeline: &mut Timeline<'_>,
+    mut main: Chain,
+    layers: Vec<ActiveLayer>,
+    budget: u64,
+) {
+    if main == Chain::Failover {
+        let styles = STYLES
+            .iter()
+            .flat_map(|(style, weight)| vec![*style; *weight]);
+        main = timeline.pick(&Vec::from_iter(styles));
+    }
     // The writes up to a snapshot can cost as much as all rounds.
     if !timeline.one_in(5) {
         timeline.rotation = None;
@@ -159,8 +177,9 @@ pub(super) fn play(timeline: &mut Timeline<'_>, main: Chain, budget: u64) {
     let place = format!("{:?}", rounds.favourites);
     rounds.aim_at_variant(&place, "");
     let mut leader = rounds.wait_for_leader(Duration::ZERO);
+    rounds.layers = layers;
     for _ in 0..ROUNDS_MAX {
-        rounds.depose(leader, main == Chain::OneMessage);
+        rounds.depose(leader);
         leader = if rounds.plays(Move::Brief) {
             rounds.brief_term()
         } else {
@@ -170,6 +189,7 @@ pub(super) fn play(timeline: &mut Timeline<'_>, main: Chain, budget: u64) {
             break;
         }
     }
+    rounds.layers.clear();
     rounds.show();
     rounds.bring_back(0);
     timeline.wait(timeline.pace.failover / 2);
@@ -267,15 +287,12 @@ impl Rounds<'_, '_> {
     }
 
     /// Makes the nodes disagree on what the leader has done, and removes it.
-    fn depose(&mut self, leader: Target, holds_messages: bool) {
+    fn depose(&mut self, leader: Target) {
         let mut others = self.followers();
         others.push(self.leader());
         others.retain(|node| *node != leader);
         let leader = &leader;
         let follower = &others[0];
-        if holds_messages && !self.one_in(3) {
-            self.hold_messages([leader, follower]);
-        }
         let mut ids = vec![];
         let is_due = std::mem::take(&mut self.is_due);
         if !is_due && !self.plays(Move::Quiet) {
@@ -309,19 +326,6 @@ impl Rounds<'_, '_> {
         // The others return as soon as the quorum needs them.
         self.away.push_back(ids);
         self.bring_back(((self.nodes as usize - 1) / 2).max(1));
-    }
-
-    /// Drops or holds a few messages between two nodes, often until later terms.
-    fn hold_messages(&mut self, mut ends: [&Target; 2]) {
-        self.rng.shuffle(&mut ends);
-        let skip = self.pick(&[0, 0, 1, 2]);
-        let count = self.pick(&[1, 1, 2]);
-        let selector = Selector::some(ends, skip, count, self.failovers(80, 400));
-        if self.one_in(4) {
-            self.add_now(Box::new(DropMessages { selector }))
-        } else {
-            self.add_now(Box::new(HoldMessages { selector }))
-        }
     }
 
     /// Starts a few writes, and waits until they are part of the way.
@@ -394,7 +398,7 @@ impl Rounds<'_, '_> {
         }
         let most = self.pick(&[1, nodes * 3]).into();
         self.is_due = true;
-        if self.plan.profile.capabilities.leaders {
+        if self.plan.sees_wins() {
             let leader = self.elect();
             if most > 1 {
                 self.wait_for_call(sends, Callers::Leader, most, operation);
@@ -438,13 +442,6 @@ impl Rounds<'_, '_> {
                 leader = self.wait_for_leader(failover);
                 self.show();
             }
-        }
-        if !requests(self.plan).is_empty() && self.one_in(5) {
-            let request = self.request();
-            let lead = self.operations(0, 4);
-            self.aim(&[&request.name, "in a round"]);
-            self.add_now(request.fault);
-            self.wait(lead);
         }
         leader
     }

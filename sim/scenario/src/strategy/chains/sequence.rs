@@ -58,6 +58,7 @@ impl Timeline<'_> {
 
     /// Waits for the `count`-th `event`, which should come after `usual`, for at most `timeout`.
     pub(super) fn wait_for(&mut self, event: Event, count: u32, [usual, timeout]: [Duration; 2]) {
+        self.step(usual);
         let step = self.open_step();
         step.wait = Some(StepWait { event, count });
         step.timeout = Some(readable(timeout));

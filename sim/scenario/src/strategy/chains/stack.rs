@@ -26,6 +26,7 @@ mod tests;
 
 use super::{
     allowed::allows,
+    policy::Shape,
     timeline::{Start, Timeline},
 };
 use crate::{
@@ -319,7 +320,7 @@ fn draw_load(draft: &mut Draft<'_>, chain: Chain, case: &StackCase) -> Pace {
             }
         }
     }
-    settings::draw_open(draft, chain, None, &mut rng)
+    settings::draw_open(draft, &Shape::bare(chain), None, &mut rng)
 }
 
 fn target_of(nodes: &[NodeId]) -> Target {

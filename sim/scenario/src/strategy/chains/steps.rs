@@ -1,12 +1,11 @@
-//! The steps that several chains share.
+//! The moves that several backbones share.
 
-use super::timeline::{Start, Timeline};
+use super::timeline::{Start, Timeline, readable};
 use crate::{
     faults::build::{
         self, CrashState, Direction, Kill, Kind, LoseUnsynced, Partition, Pause, Shape,
     },
     target::{PlannedTarget, RoleTarget, Target},
-    values::{Probability, Span},
 };
 use squall_collections::DynSort;
 use std::time::Duration;
@@ -199,21 +198,10 @@ impl Timeline<'_> {
         self.wait(lead);
     }
 
-    /// Gives some runs a mild fault that lasts from `start` until now.
-    pub(super) fn add_background(&mut self, start: Duration) {
-        let node = self.any_node();
-        let length = self.now - start;
-        let min = Duration::ZERO;
-        let up_to = |max| Span { min, max };
-        let fault = match self.rng.below(16) {
-            0 | 1 => self.preemption(length),
-            2 => build::loss(&node, Probability::percent(2), length),
-            3 => build::slow_disk(&node, up_to(self.pace.failover / 8), length),
-            4 => build::clock_skew(&node, Duration::from_secs(60), length),
-            5 if self.nodes > 1 => build::reorder(up_to(self.pace.operation), length),
-            _ => return,
-        };
-        self.add(Start::at(start), fault);
+    /// Steps the targets' wall clocks forwards if `sign` is 1, and backwards if it is -1.
+    pub(super) fn jump(&mut self, start: Start, target: &Target, sign: i64, step: Duration) {
+        let nanos = readable(step).as_nanos() as i64;
+        self.add(start, build::clock_jump(target, sign * nanos));
     }
 
     /// Cuts the power of all nodes. The followers return first, and have only their own disks.

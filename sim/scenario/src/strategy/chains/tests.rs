@@ -1,6 +1,8 @@
 //! Tests of the plans that chains produce.
 
-use super::{Chain, main_chain};
+mod layers;
+
+use super::{Chain, main_chain, turns};
 use crate::{Plan, Scenario, language::Part, plan, testing::parse};
 use std::{collections::BTreeSet, time::Duration};
 
@@ -82,10 +84,10 @@ fn links_flap_no_faster_than_a_plan_allows() {
 }
 
 #[test]
-fn the_first_seeds_try_every_chain() {
-    // The service has no assertions, no guarantee of graceful restarts, and no dependencies.
+fn the_first_seeds_try_every_backbone() {
     let scenario = scenario(&[]);
-    let count = Chain::WORDS.len() - 4;
+    let count = BTreeSet::from_iter(turns(&scenario, 3).iter().map(|turn| turn.chain)).len();
+    assert!(count > 8, "{count}");
     let tried: BTreeSet<_> = (0..count as u64)
         .map(|seed| main_chain(&scenario, 3, seed))
         .collect();
@@ -292,22 +294,6 @@ fn the_scenarios_own_faults_keep_the_whole_duration() {
     for plan in plans(&keys, 3) {
         assert_eq!((plan.duration.as_secs(), plan.clients()), (200, 5));
     }
-}
-
-#[test]
-fn only_runs_of_their_own_chain_have_faults_on_messages() {
-    let swarm = "swarm: { chains: [one-message, failover], kinds: [kill, partition, message-hold, message-drop] }";
-    let scenario = scenario(&[swarm, CALIBRATION]);
-    let mut kinds = BTreeSet::new();
-    for seed in 0..40 {
-        let plan = plan(&scenario, seed);
-        let all = plan.faults.iter().map(|scheduled| scheduled.fault.kind());
-        let own = Vec::from_iter(all.filter(|kind| kind.starts_with("message-")));
-        let is_main = main_chain(&scenario, plan.nodes(), seed) == Some(Chain::OneMessage);
-        assert!(own.is_empty() || is_main, "{}", plan.to_yaml_text());
-        kinds.extend(own);
-    }
-    assert_eq!(kinds, ["message-drop", "message-hold"].into());
 }
 
 #[test]

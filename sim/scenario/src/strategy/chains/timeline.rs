@@ -1,12 +1,16 @@
 //! Collects the faults of a run, and keeps track of its time and its estimated cost.
 
-use super::allowed::allowed_kinds;
+use super::{
+    allowed::allowed_kinds,
+    landings::ActiveLayer,
+    policy::{Crashes, Demand, Shape},
+};
 use crate::{
     faults::{
         self, Fault,
-        build::{self, Idle, Kind, LoseUnsynced, SendOps, Spike, TornWrite},
+        build::{self, Idle, Kill, Kind, LoseUnsynced, Restart, SendOps, Spike, Stop, TornWrite},
     },
-    model::{Aim, DURATION_MAX, RunBounds, STEP_DUE, Scenario, ScheduledFault, Step, When},
+    model::{Aim, DURATION_MAX, Layer, RunBounds, STEP_DUE, Scenario, ScheduledFault, Step, When},
     strategy::pace::Pace,
     target::Target,
     values::Span,
@@ -77,6 +81,16 @@ impl Start {
             to: old.to + longer,
         });
         Start { awaited, ..self }.nth(1)
+    }
+
+    /// Returns a trigger for the first `event` in the period of this `length` from this time on.
+    pub(super) fn within(self, event: Event, length: Duration) -> Start {
+        let from = self.time;
+        let to = from + length.max(Duration::from_millis(1));
+        Start {
+            awaited: Some(Awaited { event, from, to }),
+            ..Start::at(Duration::ZERO)
+        }
     }
 
     /// Extends the trigger's period by this time.
@@ -151,12 +165,20 @@ pub(super) struct Timeline<'p> {
     pub(super) steps: Vec<Step>,
     /// The time by which the steps may take longer than `now`.
     pub(super) slack: Duration,
+    /// The layers that may land from now on.
+    pub(super) layers: Vec<ActiveLayer>,
+    pub(super) demand: Demand,
+    pub(super) holds_messages: bool,
+    /// True if the run has disk errors.
+    fails_writes: bool,
+    /// The end of the latest burst that has a time.
+    pub(super) burst_end: Duration,
     /// The kinds of fault that the run may have.
     allowed: Vec<&'static str>,
     cuts_power: bool,
     aims: Vec<Aim>,
     /// True until the latest aim has its decisive fault.
-    is_aiming: bool,
+    pub(super) is_aiming: bool,
 }
 
 impl<'p> Timeline<'p> {
@@ -175,6 +197,11 @@ impl<'p> Timeline<'p> {
             faults: Vec::new(),
             steps: Vec::new(),
             slack: Duration::ZERO,
+            layers: Vec::new(),
+            demand: Demand::Nothing,
+            holds_messages: false,
+            fails_writes: false,
+            burst_end: Duration::ZERO,
             allowed: allowed_kinds(plan),
             cuts_power: plan.swarm_cuts_power(),
             aims: Vec::new(),
@@ -182,11 +209,21 @@ impl<'p> Timeline<'p> {
         }
     }
 
-    /// Turns all further power losses into kills.
-    pub(super) fn keep_power(&mut self) {
-        self.cuts_power = false;
-        self.allowed
-            .retain(|name| ![LoseUnsynced::NAME, TornWrite::NAME].contains(name));
+    /// Adopts all of a shape but its layers, which begin once the service works.
+    pub(super) fn adopt(&mut self, shape: &Shape) {
+        self.chain = shape.chain.name();
+        self.demand = shape.demand;
+        self.holds_messages = shape.holds_messages;
+        self.fails_writes = shape.has(Layer::DiskErrors);
+        if shape.crashes == Crashes::Never {
+            self.allowed
+                .retain(|name| ![Kill::NAME, Restart::NAME, Stop::NAME].contains(name));
+        }
+        if shape.crashes != Crashes::Any {
+            self.cuts_power = false;
+            self.allowed
+                .retain(|name| ![LoseUnsynced::NAME, TornWrite::NAME].contains(name));
+        }
     }
 
     pub(super) fn cuts_power(&self) -> bool {
@@ -214,6 +251,13 @@ impl<'p> Timeline<'p> {
         self.is_aiming = true;
     }
 
+    /// States the purpose of a layer's fault, and leaves the backbone's latest aim open.
+    pub(super) fn aim_aside(&mut self, parts: &[&str]) {
+        self.aim(parts);
+        self.aims.rotate_right(1);
+        self.is_aiming = false;
+    }
+
     /// Like [`aim`](Self::aim), for a variant of the current chain. Each counts as a place.
     pub(super) fn aim_at_variant(&mut self, variant: &str, detail: impl Display) {
         self.aim(&[&format!("{}: {variant}", self.chain), &detail.to_string()]);
@@ -231,6 +275,9 @@ impl<'p> Timeline<'p> {
     /// Adds a fault, unless the swarm or the system excludes its kind.
     pub(super) fn add(&mut self, start: Start, fault: Box<dyn Fault>) {
         if self.allows(fault.kind()) {
+            if !self.steps.is_empty() {
+                self.step(Duration::ZERO);
+            }
             let mut fault = build::with_times(fault, readable);
             let when = start.when();
             if !self.cuts_power {
@@ -280,14 +327,7 @@ impl<'p> Timeline<'p> {
 
     /// Returns a trigger for the first `event` between two times.
     pub(super) fn between(&self, event: Event, from: Duration, to: Duration) -> Start {
-        Start {
-            awaited: Some(Awaited {
-                event,
-                from,
-                to: to.max(from + Duration::from_millis(1)),
-            }),
-            ..Start::at(Duration::ZERO)
-        }
+        Start::at(from).within(event, to.saturating_sub(from))
     }
 
     pub(super) fn pick<T: Clone>(&mut self, choices: &[T]) -> T {
@@ -310,8 +350,8 @@ impl<'p> Timeline<'p> {
             .duration(self.pace.operation * low, self.pace.operation * high)
     }
 
-    /// Lets time pass under the normal load.
-    pub(super) fn wait(&mut self, time: Duration) {
+    /// Lets time pass under the normal load, without a fault.
+    pub(super) fn delay(&mut self, time: Duration) {
         self.delay_step(time);
         self.pass(time);
     }
@@ -353,7 +393,12 @@ impl<'p> Timeline<'p> {
         // A program's errors return much sooner than its writes, and would multiply the cost.
         let is_costly = self.plan.system_file().is_some()
             && self.plan.command_clients().is_empty()
-            && (length >= self.pace.operation * FAILED_WRITES_MAX || self.chain == "disk-error");
+            && (length >= self.pace.operation * FAILED_WRITES_MAX
+                || self.fails_writes
+                || self.chain == "disk-error");
+        if start.awaited.is_none() {
+            self.burst_end = self.burst_end.max(start.time + length);
+        }
         let spike = if is_costly {
             build::rush(BURST, FAILED_WRITES_MAX.into(), length)
         } else {

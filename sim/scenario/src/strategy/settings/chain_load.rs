@@ -1,4 +1,4 @@
-//! Draws the load of a run that concentrates on a chain: its workloads, and their clients, keys,
+//! Draws the load of a run of a search: its workloads, and their clients, keys,
 //! operations, values and pace.
 
 use super::focus::{Chosen, Focus};
@@ -6,7 +6,10 @@ use crate::{
     faults::build::{Kind, Spike},
     language::Part,
     model::{Chain, Scenario},
-    strategy::{chains::allows, pace::mean},
+    strategy::{
+        chains::{Backbone, Demand, Shape, allows},
+        pace::mean,
+    },
     values::Span,
     workloads::{
         Commands, SharedArgument, Workload, may_hold, may_write, value_size, weights, with_weights,
@@ -65,7 +68,7 @@ pub(super) fn subset(focus: &mut Focus<'_>) {
     }
     let all = &mut plan.workloads;
     focus.rng.shuffle(all);
-    if focus.chain == Chain::TornWrite {
+    if focus.shape.chain == Chain::TornWrite {
         let padding = SharedArgument::ValueSize(700, 700);
         all.dyn_sort_by_key(|workload| {
             padding
@@ -73,11 +76,11 @@ pub(super) fn subset(focus: &mut Focus<'_>) {
                 .is_none()
         });
     }
-    if focus.chain == Chain::AbsentClient {
+    if focus.shape.demand == Demand::Locks {
         all.dyn_sort_by_key(|workload| !may_hold(&**workload, &plan.service));
     }
     // Each of many workloads would otherwise meet few chains.
-    if all.len() > 2 && focus.nodes > 1 && shares_run(focus.chain) && focus.rng.ratio(1, 2) {
+    if all.len() > 2 && focus.nodes > 1 && shares_run(focus.shape) && focus.rng.ratio(1, 2) {
         return;
     }
     let mut asks = all.iter().map(|workload| workload.asks());
@@ -90,22 +93,18 @@ pub(super) fn subset(focus: &mut Focus<'_>) {
     );
 }
 
-/// Returns whether the chain's faults are as effective with several workloads as with one.
-fn shares_run(chain: Chain) -> bool {
-    use Chain::*;
-    matches!(
-        chain,
-        Failover
-            | NextLeader
-            | Election
-            | LaggingNode
-            | Stall
-            | Action
-            | Clock
-            | Soak
-            | CrashAtCall
-            | OneMessage
-    )
+/// Returns whether the run's faults are as effective with several workloads as with one.
+fn shares_run(shape: &Shape) -> bool {
+    match shape.backbone {
+        Backbone::Rounds => shape.chain != Chain::StaleLeader,
+        Backbone::Steady => matches!(shape.demand, Demand::Storage | Demand::Nothing),
+        Backbone::Site | Backbone::Alone => {
+            matches!(
+                shape.chain,
+                Chain::LaggingNode | Chain::Stall | Chain::CrashAtCall
+            )
+        }
+    }
 }
 
 /// Draws the workloads' open arguments, and adapts the pace to them.
@@ -113,7 +112,6 @@ pub(super) fn arguments(focus: &mut Focus<'_>) {
     let mut load = Load::draw(focus);
     let plan = &mut *focus.plan;
     let pace = &mut focus.pace;
-    let chain = focus.chain;
     let nodes = focus.nodes;
     if let Some(most) = plan
         .calibration()
@@ -122,7 +120,7 @@ pub(super) fn arguments(focus: &mut Focus<'_>) {
         load.keys = load.keys.min(most);
         load.is_write_once = false;
         load.rotate_after = 0;
-        if chain.tests_storage() {
+        if focus.shape.demand == Demand::Storage {
             // A loss must be read before the next write hides it.
             load.keys = most;
             load.mix = Mix::writes_to_reads(1, 2);
@@ -191,15 +189,17 @@ impl Load {
         let plan = &*focus.plan;
         let pace = &focus.pace;
         let rng = &mut *focus.rng;
-        let chain = focus.chain;
+        let chain = focus.shape.chain;
         let nodes = focus.nodes;
-        let tests_storage = chain.tests_storage();
+        let demand = focus.shape.demand;
+        let tests_storage = demand == Demand::Storage;
+        let contends = demand == Demand::Contention;
         let has_readers =
-            matches!(chain, LateMessages | Stall) && plan.client_options.sticky.is_some();
+            (chain == Stall || demand == Demand::Retries) && plan.client_options.sticky.is_some();
         let clients = match chain {
-            Race => *rng.pick(&[3, 4, 6, 8]),
+            _ if contends => *rng.pick(&[3, 4, 6, 8]),
             Stall if nodes == 1 => 6,
-            AbsentClient => 4,
+            _ if demand == Demand::Locks => 4,
             LongTail => nodes * 2,
             _ if chain.has_rounds() => nodes * 3,
             _ if has_readers => nodes,
@@ -270,10 +270,10 @@ impl Load {
             has_plain_writes: chain == LongTail || (chain == CrashAtCall && value_size > 0),
             keys: match chain {
                 _ if has_readers || chain.has_rounds() => 1,
-                Race => *rng.pick(&[1, 1, 2, 4]),
+                _ if contends => *rng.pick(&[1, 1, 2, 4]),
                 LongTail => 40,
                 Stall if nodes == 1 => 16,
-                AbsentClient => 1,
+                _ if demand == Demand::Locks => 1,
                 LaggingNode if value_size > 0 => 16,
                 _ if tests_storage => *rng.pick(&[1, 3, 8, 16]),
                 _ => *rng.pick(&[1, 1, 2, 5]),
@@ -283,7 +283,7 @@ impl Load {
                 && (value_size < 2000 || matches!(chain, CrashAtCall | LaggingNode))
                 && match chain {
                     // These look for an operation that is repeated, or gets another's result.
-                    Race | LostReply | LateMessages => rng.ratio(1, 5),
+                    _ if contends || demand == Demand::Retries => rng.ratio(1, 5),
                     // Many writes with unknown outcomes on one key are costly to check.
                     LongTail => true,
                     Stall if nodes == 1 => false,
@@ -291,7 +291,7 @@ impl Load {
                     _ => rng.ratio(2, 3),
                 },
             mix: match chain {
-                Race => *rng.pick(&[mix(2, 1), mix(1, 2), mix(1, 3)]),
+                _ if contends => *rng.pick(&[mix(2, 1), mix(1, 2), mix(1, 3)]),
                 Stall if nodes == 1 => mix(1, 1),
                 _ if tests_storage => *rng.pick(&[mix(8, 1), mix(8, 1), mix(3, 1)]),
                 CrashAfterReply => *rng.pick(&[mix(3, 1), mix(1, 1), mix(1, 3)]),
@@ -300,7 +300,7 @@ impl Load {
             // A read returns a whole set, and a dequeue with an unknown outcome can hide a later loss.
             rotate_after: match value_size {
                 _ if has_readers => 0,
-                0 if matches!(chain, Race | Stall) || chain.has_rounds() => *rng.pick(&[30, 100]),
+                0 if contends || chain == Stall || chain.has_rounds() => *rng.pick(&[30, 100]),
                 0 => *rng.pick(&[OPERATIONS_PER_KEY_MAX, OPERATIONS_PER_KEY_MAX, 30, 200]),
                 _ => *rng.pick(&[10, 30]),
             },

@@ -2,8 +2,11 @@
 
 use super::focus::Focus;
 use crate::{
-    model::{Capacity, Chain, ClientOptions, Heal, Scenario, Spec, Sticky},
-    strategy::Draft,
+    model::{Capacity, Chain, ClientOptions, Heal, Layer, Scenario, Spec, Sticky},
+    strategy::{
+        Draft,
+        chains::{Backbone, Demand},
+    },
     values::{Number, SampledSpan, Span},
     workloads::value_size,
 };
@@ -71,7 +74,7 @@ pub(super) fn chain_pre_vote(focus: &mut Focus<'_>) {
     let is_tunable = plan.profile.capabilities.tuning && plan.profile.binary.is_none();
     let is_free = plan.available.is_none() && plan.quorum_writes.is_none() && plan.never.is_empty();
     // The scenario's own faults may wait for a pre-vote.
-    if focus.chain.has_rounds() && is_tunable && is_free && plan.faults.is_empty() {
+    if focus.shape.chain.has_rounds() && is_tunable && is_free && plan.faults.is_empty() {
         plan.cluster.pre_vote = !focus.rng.ratio(1, 4);
     }
 }
@@ -100,7 +103,7 @@ pub(super) fn wide_area(plan: &mut Scenario, rng: &mut SeededStream) {
 
 pub(super) fn chain_latency(focus: &mut Focus<'_>) {
     let latency = &mut focus.plan.cluster.network.latency;
-    *latency = match focus.chain {
+    *latency = match focus.shape.chain {
         // Many requests must arrive before the leader gives up.
         Chain::LongTail => up_to(FAST),
         // Timers then expire in the middle of an election or a catch-up.
@@ -161,23 +164,26 @@ pub(super) fn chain_sync(focus: &mut Focus<'_>) {
     let slow = up_to(Duration::from_millis(slow_ms));
     let is_durable = focus.plan.profile.capabilities.durable;
     let sync = &mut focus.plan.cluster.disk.sync;
-    *sync = match focus.chain {
-        _ if !is_durable => *sync,
-        Chain::Race | Chain::Soak | Chain::LaggingNode | Chain::LongTail => {
-            *focus.rng.pick(&[fast, *sync])
-        }
+    let shape = focus.shape;
+    let has_long_bursts = match shape.backbone {
+        Backbone::Steady => matches!(shape.demand, Demand::Contention | Demand::Storage),
+        _ => matches!(shape.chain, Chain::LaggingNode | Chain::LongTail),
+    };
+    *sync = match (is_durable, has_long_bursts) {
+        (false, _) => *sync,
+        (_, true) => *focus.rng.pick(&[fast, *sync]),
         _ => *focus.rng.pick(&[fast, *sync, slow, slow]),
     };
 }
 
 pub(super) fn chain_cpus(focus: &mut Focus<'_>) {
     if focus.plan.cpus.is_none() && focus.plan.profile.binary.is_some() {
-        let stalls_threads = matches!(focus.chain, Chain::Race | Chain::Stall);
-        // Each combination of size and CPUs needs a setup of its own.
-        let is_drawn = focus.rng.ratio(1, 6)
-            && focus.nodes == focus.plan.cluster.smallest()
-            && focus.chain != Chain::OneMessage;
-        focus.plan.cpus = (stalls_threads || is_drawn).then_some(4);
+        let shape = focus.shape;
+        let stalls_threads =
+            shape.main_layer() == Some(Layer::Stalls) || shape.chain == Chain::Stall;
+        // Each combination of size, CPUs and faults on messages needs a setup of its own.
+        let is_free = focus.nodes == focus.plan.cluster.smallest() && !shape.holds_messages;
+        focus.plan.cpus = ((focus.rng.ratio(1, 8) || stalls_threads) && is_free).then_some(4);
     }
 }
 
@@ -211,8 +217,9 @@ pub(super) fn chain_client_timeout(focus: &mut Focus<'_>) {
     let short = (operation * 10).max(failover / 4);
     let medium = short.max(failover);
     let long = short.max(failover * 5);
-    let timeout = match focus.chain {
-        Chain::Race | Chain::LateMessages | Chain::LostReply | Chain::Deploy => long,
+    let timeout = match focus.shape.chain {
+        _ if matches!(focus.shape.demand, Demand::Contention | Demand::Retries) => long,
+        Chain::Deploy => long,
         Chain::LongTail => short,
         chain if chain.has_rounds() => *focus.rng.pick(&[medium, long, long]),
         Chain::Stall => *focus.rng.pick(&[short, long]),
@@ -231,9 +238,10 @@ pub(super) fn chain_sticky(focus: &mut Focus<'_>) {
     if focus.nodes == 1 || plan.available.is_some() {
         return;
     }
-    let is_sticky = match focus.chain {
+    let is_sticky = match focus.shape.chain {
         Chain::Stall => focus.rng.ratio(3, 4),
-        Chain::LateMessages | Chain::Random => focus.rng.ratio(1, 4),
+        Chain::Random => focus.rng.ratio(1, 4),
+        _ if focus.shape.demand == Demand::Retries => focus.rng.ratio(1, 6),
         _ => false,
     };
     plan.client_options.sticky = is_sticky.then_some(Sticky::Each);

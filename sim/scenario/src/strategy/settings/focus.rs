@@ -2,16 +2,16 @@
 
 use crate::{
     Cluster,
-    model::{Chain, Scenario},
-    strategy::pace::Pace,
+    model::Scenario,
+    strategy::{chains::Shape, pace::Pace},
 };
 use squall_history::SeededStream;
 
-/// A run that concentrates on one chain, while its settings are drawn.
+/// A run of a search, while its settings are drawn.
 pub(super) struct Focus<'f> {
     pub(super) plan: &'f mut Scenario,
     pub(super) chosen: Chosen,
-    pub(super) chain: Chain,
+    pub(super) shape: &'f Shape,
     pub(super) nodes: u32,
     pub(super) pace: Pace,
     /// The cluster for which `pace` was first estimated.
