@@ -133,6 +133,20 @@ fn moments(plan: &Plan, history: &[Entry], is_sampled: bool) -> Vec<SimTime> {
     all
 }
 
+/// Returns whether there is a doubt at this time, and no later action that the service may wait for.
+fn must_serve_at(plan: &Plan, history: &[Entry], at: SimTime) -> bool {
+    let actions = awaited_steps(plan);
+    let mut has_doubt = false;
+    for entry in history.iter().filter(|entry| entry.t >= at) {
+        match &entry.what {
+            EntryKind::Effect(effect) if actions.contains(&effect.fault.id) => return false,
+            EntryKind::Event { event, .. } => has_doubt |= entry.t == at && *event == NODE_IN_DOUBT,
+            _ => {}
+        }
+    }
+    has_doubt
+}
+
 /// Returns the times at which a node stopped after one of the `faults` was over, and before the heal.
 fn later_stops(history: &[Entry], faults: &[Range<SimTime>]) -> Vec<SimTime> {
     let first_end = faults
@@ -192,13 +206,9 @@ pub(crate) fn decide(
                 summary: describe_lost_tolerance(&trial.loss, trial.step)?,
             })
         });
-        // Only before a doubt is it known that the service does not wait for an operator.
-        let is_doubt = |entry: &Entry| {
-            entry.t == moment
-                && matches!(entry.what, EntryKind::Event { event, .. } if event == NODE_IN_DOUBT)
+        let counts = |found: &Curable| {
+            !OUTAGES.contains(&&*found.kind) || must_serve_at(plan, &run.history, moment)
         };
-        let counts =
-            |found: &Curable| !OUTAGES.contains(&&*found.kind) || run.history.iter().any(is_doubt);
         if let Some(Curable { kind, summary }) = rerun.violation.filter(counts).or(lost) {
             further_runs::append(run, vec![Notice::Cured { at, kind, summary }]);
             break;

@@ -40,10 +40,16 @@ fn habits(context: &RunContext) -> Option<&Habits> {
         .filter(|_| context.plan.has_ticks())
 }
 
-/// Returns whether no link is cut, and all of the initial nodes run.
+/// Returns whether no link is cut, and all members run, except finished jobs.
 pub(crate) fn is_whole(context: &RunContext) -> bool {
     let machine = &context.machine;
-    let mut hosts = (1..=context.plan.nodes()).map(|id| machine.node(NodeId(id)));
+    let size = context.plan.nodes();
+    let members = context.recorder.members();
+    let mut nodes = members.unwrap_or_else(|| (1..=size).map(NodeId).collect());
+    for job in context.plan.finished_jobs(size) {
+        nodes.remove(&job);
+    }
+    let mut hosts = nodes.into_iter().map(|id| machine.node(id));
     !machine.now_and_cut().1
         && hosts.all(|host| machine.is_running(host) && !machine.is_paused(host))
 }

@@ -154,7 +154,7 @@ impl Spec {
     }
 
     /// Returns the jobs that have completed before the first fault.
-    pub(crate) fn finished_jobs(&self, size: u32) -> Vec<NodeId> {
+    pub fn finished_jobs(&self, size: u32) -> Vec<NodeId> {
         if self.has_setup_phase() {
             self.jobs(size)
         } else {

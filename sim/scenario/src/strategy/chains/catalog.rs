@@ -5,7 +5,7 @@ use crate::{
     Decoder,
     faults::build::{
         Delay, HoldMessages, IoError, Jump, Kill, Kind, Partition, Pause, Preempt,
-        ResetConnections, Slow, Spike, Stop, TornWrite,
+        ResetConnections, Slow, Spike,
     },
     language::default_arguments,
     model::{Chain, Chains, Layer, Scenario, Swarm, SwarmShape},
@@ -30,9 +30,12 @@ impl Layer {
                 allows_any(&[Delay::NAME, ResetConnections::NAME, HoldMessages::NAME])
             }
             Layer::Actions => !requests(scenario).is_empty(),
-            // A test need not survive its own interruption.
             Layer::Clients => {
-                scenario.command_clients().is_empty() && allows_any(&[Pause::NAME, Kill::NAME])
+                // A test need not survive its own interruption, and a paused client seems to get no service.
+                let is_timed = scenario.available.is_some() || scenario.quorum_writes.is_some();
+                scenario.command_clients().is_empty()
+                    && (!is_timed || has_locks(&scenario.workloads, &scenario.service))
+                    && allows_any(&[Pause::NAME, Kill::NAME])
             }
             Layer::Bursts => allows_any(&[Spike::NAME]),
         }
@@ -52,28 +55,6 @@ pub(crate) fn layers_of(scenario: &Scenario) -> Vec<Layer> {
 }
 
 impl Chain {
-    /// Returns the kind of fault without which the chain would test nothing.
-    fn needs(self) -> Option<&'static str> {
-        use Chain::*;
-        Some(match self {
-            CrashAtCall | CrashInRecovery | CrashAfterReply | Soak => Kill::NAME,
-            Failover | StaleLeader | Election | NextLeader | LaggingNode | LongTail => {
-                Partition::NAME
-            }
-            TornWrite => self::TornWrite::NAME,
-            DiskError => IoError::NAME,
-            OneMessage => HoldMessages::NAME,
-            LateMessages => Delay::NAME,
-            LostReply => ResetConnections::NAME,
-            Clock => Jump::NAME,
-            Deploy => Stop::NAME,
-            AbsentClient => Pause::NAME,
-            Race | AtAssertion | Dependency | BetweenCalls | Stall | Action | Random => {
-                return None;
-            }
-        })
-    }
-
     /// Returns the reason why the chain does not apply to a cluster of `nodes` nodes, if any.
     fn why_unfit(self, scenario: &Scenario, nodes: u32) -> Option<String> {
         if self == Chain::AtAssertion {
@@ -111,7 +92,8 @@ impl Chain {
         let is_named = scenario.swarm_shape.chains != Some(Chains::All);
         let lacks_peers = nodes == 1 || (scenario.is_stack_without_peers() && !is_named);
         // With `chains: all`, any layer makes steady load worth a run.
-        let needs = self.needs().filter(|_| is_named || self != Chain::Soak);
+        let is_waived = self == Chain::Soak && !is_named && !layers_of(scenario).is_empty();
+        let needs = self.needs().filter(|_| !is_waived);
         let stalls_peers = self == Chain::Stall && (nodes > 1 || !allows(scenario, Preempt::NAME));
         let needs_peers = matches!(needs, Some(Partition::NAME | HoldMessages::NAME));
         if lacks_peers && (needs_peers || stalls_peers) {

@@ -52,6 +52,7 @@ impl Timeline<'_> {
     pub(super) fn step(&mut self, rest: Duration) {
         let mut all = mem::take(&mut self.layers);
         let was_aiming = mem::take(&mut self.is_aiming);
+        let first = self.faults.len();
         for active in &mut all {
             let choice = active.step(self.now);
             mem::swap(&mut self.rng, &mut active.rng);
@@ -60,10 +61,11 @@ impl Timeline<'_> {
                 self.crash(self.here(), &victims, down);
             }
             if let Some(choice) = choice {
-                active.free_at = self.now + self.land(active, choice, rest);
+                active.free_at = self.land(active, choice, rest);
             }
             mem::swap(&mut self.rng, &mut active.rng);
         }
+        self.layered.extend(first..self.faults.len());
         self.is_aiming = was_aiming;
         self.layers = all;
     }
@@ -75,7 +77,7 @@ impl Timeline<'_> {
         self.wait(end.saturating_sub(self.now));
     }
 
-    /// Adds a fault of a layer, and returns its length.
+    /// Adds a fault of a layer, and returns the time at which it is over.
     fn land(&mut self, active: &mut ActiveLayer, choice: Choice, rest: Duration) -> Duration {
         let node = &self.role(choice);
         let start = self.among_requests();
@@ -86,7 +88,7 @@ impl Timeline<'_> {
                 if self.one_in(2) {
                     active.victims = Some(self.name_targets());
                 }
-                length + self.pace.operation * 3
+                length
             }
             Layer::SlowDisks => self.slow_down_disk(start, node, choice),
             Layer::Stalls => self.stall(start, node, choice, rest),
@@ -104,11 +106,11 @@ impl Timeline<'_> {
             let count = self.pick(&[1, 4, 4]);
             self.send(true, &self.leader(), count);
         }
-        length
+        start.time() + length
     }
 
     fn role(&mut self, choice: Choice) -> Target {
-        let one = self.followers().pop().unwrap_or(Target::All);
+        let one = self.running_follower().unwrap_or(Target::All);
         match choice.role % 8 {
             0..=2 => self.leader(),
             3..=5 => one,
@@ -119,9 +121,12 @@ impl Timeline<'_> {
 
     /// Returns a start at which requests are in flight. A step cannot be delayed until then.
     fn among_requests(&mut self) -> Start {
+        if !self.steps.is_empty() {
+            return self.here();
+        }
         let lead = self.operations(1, 3) + self.pace.think / 50;
         let length = lead + self.pace.operation * 2;
-        if self.steps.is_empty() && self.burst_end < self.now + length && !self.pace.is_suite {
+        if self.burst_end < self.now + length && !self.pace.is_suite {
             self.burst(self.here(), length);
         }
         self.here().after(lead)
@@ -224,6 +229,12 @@ impl Timeline<'_> {
         kinds.push(Loss::NAME);
         kinds.extend((self.nodes > 1).then_some(Reorder::NAME));
         kinds.retain(|kind| self.allows(kind));
+        if let Some(main) = self
+            .main_kind
+            .filter(|main| kinds.contains(main) && !self.one_in(4))
+        {
+            kinds = vec![main];
+        }
         let links = match self.nodes {
             1 => Links::Clients,
             _ => self.pick(&[Links::Peers, Links::Peers, Links::All]),

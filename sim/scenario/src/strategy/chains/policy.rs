@@ -2,7 +2,10 @@
 
 use super::allowed::allows;
 use crate::{
-    faults::build::{HoldMessages, Kind, Preempt},
+    faults::build::{
+        Delay, HoldMessages, IoError, Jump, Kill, Kind, Partition, Pause, Preempt,
+        ResetConnections, Stop, TornWrite,
+    },
     model::{Chain, Layer},
     strategy::Draft,
     workloads::has_locks,
@@ -57,6 +60,28 @@ impl Chain {
             AbsentClient                        => (Steady, &[Clients], [0, 0]),
         };
         Meaning { backbone, layers, turns }
+    }
+
+    /// Returns the kind of fault without which the chain would test nothing.
+    pub(super) fn needs(self) -> Option<&'static str> {
+        use Chain::*;
+        Some(match self {
+            CrashAtCall | CrashInRecovery | CrashAfterReply | Soak => Kill::NAME,
+            Failover | StaleLeader | Election | NextLeader | LaggingNode | LongTail => {
+                Partition::NAME
+            }
+            TornWrite => self::TornWrite::NAME,
+            DiskError => IoError::NAME,
+            OneMessage => HoldMessages::NAME,
+            LateMessages => Delay::NAME,
+            LostReply => ResetConnections::NAME,
+            Clock => Jump::NAME,
+            Deploy => Stop::NAME,
+            AbsentClient => Pause::NAME,
+            Race | AtAssertion | Dependency | BetweenCalls | Stall | Action | Random => {
+                return None;
+            }
+        })
     }
 
     /// Returns whether the chain replaces leader after leader.
@@ -170,7 +195,9 @@ impl Shape {
         let count = match shape.backbone {
             Backbone::Alone => 0,
             // Without a layer, steady load tests only restarts.
-            Backbone::Steady if !rng.ratio(1, 3) => count_at(draft.turn).max(1),
+            Backbone::Steady if !(rng.ratio(1, 3) && allows(plan, Kill::NAME)) => {
+                count_at(draft.turn).max(1)
+            }
             _ => count_at(draft.turn),
         };
         let mut next = own.or_else(|| draw_layer(&open, rng).filter(|_| count > 0));

@@ -73,14 +73,12 @@ impl Timeline<'_> {
         wait.expect("a step waits").bind = Some(name.to_string());
     }
 
-    /// Returns the ids of the faults that `draw` adds.
+    /// Returns the ids of the faults that `draw` adds, without those of the layers that land meanwhile.
     pub(super) fn ids_of(&mut self, draw: impl FnOnce(&mut Self)) -> Vec<String> {
         let first = self.faults.len();
         draw(self);
-        Vec::from_iter(
-            self.faults[first..]
-                .iter()
-                .flat_map(|occurrence| occurrence.id.clone()),
-        )
+        let own = (first..self.faults.len()).filter(|index| !self.layered.contains(index));
+        own.flat_map(|index| self.faults[index].id.clone())
+            .collect()
     }
 }

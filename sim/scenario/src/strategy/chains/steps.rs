@@ -45,12 +45,17 @@ impl Timeline<'_> {
         all
     }
 
-    /// Returns the target for the leader or, equally often, for another node.
-    pub(super) fn any_node(&mut self) -> Target {
+    /// Draws a node besides the leader that is no finished job.
+    pub(super) fn running_follower(&mut self) -> Option<Target> {
         let jobs = self.plan.finished_jobs(self.nodes);
         let mut others = self.followers();
         others.retain(|other| jobs.iter().all(|job| Target::node(job.0) != *other));
-        let follower = others.pop().filter(|_| self.one_in(2));
+        others.pop()
+    }
+
+    /// Returns the target for the leader or, equally often, for another node.
+    pub(super) fn any_node(&mut self) -> Target {
+        let follower = self.running_follower().filter(|_| self.one_in(2));
         follower.unwrap_or_else(|| self.leader())
     }
 

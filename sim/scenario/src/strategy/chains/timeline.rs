@@ -63,6 +63,11 @@ impl Start {
         }
     }
 
+    /// Returns the time, or the delay after the event.
+    pub(super) fn time(self) -> Duration {
+        self.time
+    }
+
     /// Waits for the `count`-th occurrence of the event.
     pub(super) fn nth(self, count: u32) -> Start {
         Start { count, ..self }
@@ -169,6 +174,10 @@ pub(super) struct Timeline<'p> {
     pub(super) layers: Vec<ActiveLayer>,
     pub(super) demand: Demand,
     pub(super) holds_messages: bool,
+    /// The kind of fault that the run's chain is named after.
+    pub(super) main_kind: Option<&'static str>,
+    /// The indexes of the layers' faults.
+    pub(super) layered: Vec<usize>,
     /// True if the run has disk errors.
     fails_writes: bool,
     /// The end of the latest burst that has a time.
@@ -200,6 +209,8 @@ impl<'p> Timeline<'p> {
             layers: Vec::new(),
             demand: Demand::Nothing,
             holds_messages: false,
+            main_kind: None,
+            layered: Vec::new(),
             fails_writes: false,
             burst_end: Duration::ZERO,
             allowed: allowed_kinds(plan),
@@ -213,6 +224,7 @@ impl<'p> Timeline<'p> {
     pub(super) fn adopt(&mut self, shape: &Shape) {
         self.chain = shape.chain.name();
         self.demand = shape.demand;
+        self.main_kind = shape.chain.needs();
         self.holds_messages = shape.holds_messages;
         self.fails_writes = shape.has(Layer::DiskErrors);
         if shape.crashes == Crashes::Never {

@@ -183,7 +183,9 @@ pub(super) fn chain_cpus(focus: &mut Focus<'_>) {
             shape.main_layer() == Some(Layer::Stalls) || shape.chain == Chain::Stall;
         // Each combination of size, CPUs and faults on messages needs a setup of its own.
         let is_free = focus.nodes == focus.plan.cluster.smallest() && !shape.holds_messages;
-        focus.plan.cpus = ((focus.rng.ratio(1, 8) || stalls_threads) && is_free).then_some(4);
+        let is_drawn = (focus.rng.ratio(1, 8) || stalls_threads) && is_free;
+        let is_needed = stalls_threads && shape.backbone != Backbone::Rounds;
+        focus.plan.cpus = (is_drawn || is_needed).then_some(4);
     }
 }
 

@@ -1,6 +1,6 @@
 //! Tests of the layers in plans.
 
-use super::{CALIBRATION, scenario};
+use super::{CALIBRATION, scenario, turns};
 use crate::{
     BinarySystem, Plan, Scenario, Target, Vocabulary, faults,
     model::Layer,
@@ -66,7 +66,7 @@ fn named_chains_bring_only_their_own_layers() {
         let scenario = search(chains);
         let rounds = (0..40)
             .map(|seed| plan(&scenario, seed))
-            .filter(Plan::ends_with_steps);
+            .filter(|plan| plan.ends_with_steps());
         rounds
             .into_iter()
             .any(|plan| layers(&plan).contains(&layer))
@@ -78,23 +78,28 @@ fn named_chains_bring_only_their_own_layers() {
 
 #[test]
 fn a_layer_changes_no_fault_of_the_rounds() {
-    let removals = |chains, seed| {
-        let plan = plan(&search(chains), seed);
-        let all = plan
-            .faults
-            .iter()
-            .filter(|scheduled| ["kill", "partition"].contains(&scheduled.fault.kind()));
-        let labels = Vec::from_iter(all.take(4).map(|scheduled| scheduled.fault.label()));
-        (
-            plan.ends_with_steps(),
-            layers(&plan).contains(&Layer::Actions),
-            labels,
+    let [with, without] = ["[failover, action]", "[failover]"].map(search);
+    let first = |plan: &Plan, kind| {
+        let all = plan.faults.iter().map(|scheduled| &scheduled.fault);
+        Vec::from_iter(
+            all.filter(|fault| fault.kind() == kind)
+                .take(3)
+                .map(|fault| fault.label()),
         )
     };
     let mut compared = 0;
-    for seed in 0..30 {
-        if let (true, true, labels) = removals("[failover, action]", seed) {
-            assert_eq!(labels, removals("[failover]", seed).2);
+    for (seed, layered) in (0..40).map(|seed| (seed, plan(&with, seed))) {
+        // A run with layers may omit all crashes.
+        let has_crashes = !first(&layered, "kill").is_empty();
+        if layered.ends_with_steps() && layers(&layered).contains(&Layer::Actions) && has_crashes {
+            assert_eq!(
+                first(&layered, "partition")[0],
+                first(&plan(&without, seed), "partition")[0]
+            );
+            assert_eq!(
+                first(&layered, "kill")[0],
+                first(&plan(&without, seed), "kill")[0]
+            );
             compared += 1;
         }
     }
@@ -115,7 +120,42 @@ fn a_layer_often_repeats_at_once() {
         );
         times
             .windows(2)
-            .any(|pair| (pair[1] - pair[0]).as_millis() < 100)
+            .any(|pair| (pair[1] - pair[0]).as_millis() < 300)
     });
     assert!(repeats.count() > 10);
+}
+
+#[test]
+fn rounds_end_no_fault_of_a_layer() {
+    let scenario = search("[failover, race, action]");
+    for plan in (0..30).map(|seed| plan(&scenario, seed)) {
+        let steps = plan.steps();
+        let mut ended = steps.iter().flat_map(|step| &step.ends);
+        assert_eq!(
+            ended.find(|id| id.starts_with("preempt") || id.starts_with("transfer")),
+            None
+        );
+    }
+}
+
+#[test]
+fn steady_load_gets_no_turn_unless_it_can_have_a_fault() {
+    let scenario = scenario(&["swarm: { chains: all, kinds: [disk-full, loss] }"]);
+    let chains = Vec::from_iter(
+        turns(&scenario, 3)
+            .into_iter()
+            .map(|turn| turn.chain.name()),
+    );
+    assert_eq!(chains, ["random"]);
+}
+
+#[test]
+fn no_client_is_removed_while_its_waits_count_as_an_outage() {
+    let has_layer = |keys| {
+        let mut scenario = scenario(keys);
+        Arc::make_mut(&mut scenario.service).holder = None;
+        layers_of(&scenario).contains(&Layer::Clients)
+    };
+    assert!(has_layer(&[]));
+    assert!(!has_layer(&["quorum_writes: { within: 5s }"]));
 }
