@@ -207,7 +207,7 @@ pub(crate) fn decide(
             })
         });
         let counts = |found: &Curable| {
-            !OUTAGES.contains(&&*found.kind) || must_serve_at(plan, &run.history, moment)
+            !OUTAGES.contains(&&*found.kind) || must_serve_at(&plan, &run.history, moment)
         };
         if let Some(Curable { kind, summary }) = rerun.violation.filter(counts).or(lost) {
             further_runs::append(run, vec![Notice::Cured { at, kind, summary }]);

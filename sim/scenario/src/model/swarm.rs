@@ -52,7 +52,7 @@ arguments! {
 arguments! {
     /// The keys of `swarm` that determine the length of a run and the timing of its faults.
     pub(crate) struct SwarmShape, "`swarm`" {
-        /// the chains of faults among which seeds take turns. Each seed also draws the load and
+        /// the backbones and layers of faults that seeds draw from. Each seed also draws the load and
         /// the other settings that the scenario omits, and `duration` is only an upper limit
         chains: Option<Chains>,
         /// with `chains`, whether a sweep chooses its seeds from the results so far, unless it is

@@ -9,6 +9,8 @@ calibration: auto
 duration: 10m
 swarm:
   chains: all
+  # A sweep avoids the seeds that would probably only repeat a failure.
+  feedback: true
   # Remove the faults that your service need not survive. None of these damages synced data.
   # Without the last two, crashes are plain kills and never power losses.
   kinds: [kill, restart, stop, pause, preempt, action, load-spike, load-idle,

@@ -168,7 +168,8 @@ impl Timeline<'_> {
     fn stall(&mut self, start: Start, node: &Target, choice: Choice, rest: Duration) -> Duration {
         let is_brief = match self.demand {
             Demand::Contention => true,
-            Demand::Storage => choice.among(&[true, true, false]),
+            Demand::Storage => choice.among(&[true, true, true, false]),
+            _ if self.nodes == 1 => choice.among(&[true, true, true, false]),
             _ => choice.among(&[true, false, false, false]),
         };
         if is_brief && self.allows(Preempt::NAME) {

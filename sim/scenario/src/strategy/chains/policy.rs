@@ -92,7 +92,7 @@ impl Chain {
 
 /// Every layer, with its weight in a draw.
 const LAYERS: [(Layer, usize); 8] = [
-    (Layer::Stalls, 5),
+    (Layer::Stalls, 7),
     (Layer::DiskErrors, 4),
     (Layer::Messages, 4),
     (Layer::Actions, 4),
@@ -106,7 +106,7 @@ const LAYERS: [(Layer, usize); 8] = [
 const COUNTS: [usize; 20] = [0, 0, 0, 0, 0, 1, 1, 1, 1, 1, 1, 1, 2, 2, 2, 2, 3, 3, 4, 8];
 
 /// The mean numbers of steps between two faults of a layer. A round has about twenty steps.
-const GAPS: [u64; 3] = [6, 16, 40];
+const GAPS: [u64; 3] = [8, 20, 40];
 
 /// The same for the layer that a run concentrates on.
 const CLOSE_GAPS: [u64; 3] = [2, 4, 8];
@@ -218,6 +218,10 @@ impl Shape {
                 Some(Layer::Clients | Layer::Clocks | Layer::Actions) => Demand::Nothing,
                 Some(Layer::DiskErrors) | None => Demand::Storage,
             };
+        }
+        if let (Demand::Contention, [main, ..]) = (shape.demand, &mut shape.layers[..]) {
+            // A burst is costly, so the layer covers all of it.
+            main.gap = 1;
         }
         let needs_crashes = shape.backbone == Backbone::Site || shape.demand == Demand::Storage;
         shape.crashes = match rng.below(12) {
