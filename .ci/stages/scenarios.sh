@@ -7,7 +7,7 @@ install_debian python3-venv
 build_debug
 # The benchmarks and the Compose example have other YAML files, and their own stages run their scenarios.
 shopt -s extglob
-target/debug/squall lint scenarios systems/!(benchmark|real-bugs|tickets|*.json|*.md) systems/benchmark/*/system.yaml
+target/debug/squall lint scenarios systems/!(benchmark|mutants|real-bugs|tickets|*.json|*.md) systems/benchmark/*/system.yaml
 target/debug/squall lint scenarios/binaries --system systems/etcd-upgrade.yaml
 target/debug/squall schema --system-file | diff - systems/schema.json
 target/debug/squall schema | diff - scenarios/schema.json

@@ -42,23 +42,6 @@ faults:
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn a_restart_does_not_hide_a_leader_that_rejects_all_requests() {
-    let scenario = "cluster: { nodes: 3 }
-workloads: [register: { clients: 1, keys: 1, think: 60ms }]
-liveness: { within: 3s, overtime: 1s }
-faults:
-  - { at: 1s, partition: { isolate: n1, for: 700ms } }
-  - { at: 3500ms, restart: { target: all } }";
-    let found = ["not-served", "with only the faults before 3.499"];
-    for (behavior, code, parts) in [("gives-up", 1, &found[..]), ("correct", 0, &[])] {
-        let project = project(behavior, "setup: []");
-        project.scenario(4, &[scenario]);
-        project.expect("run s.yaml --system system.yaml", code, parts);
-    }
-}
-
-#[test]
-#[ignore = "slow; CI runs it"]
 fn a_crash_in_the_rerun_does_not_hide_a_stuck_follower() {
     let scenario = "cluster: { nodes: 5 }
 workloads: [register: { clients: 1, keys: 1, think: 60ms }]

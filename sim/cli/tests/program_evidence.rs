@@ -128,14 +128,12 @@ fn a_caught_panic_counts_although_a_kill_soon_follows() {
 }
 
 #[test]
-fn a_calibrated_line_aims_faults_at_the_winner_but_decides_no_verdict() {
-    let calibration =
-        "calibration: { startup: 1s, latency: 9ms, restart: 1s, leader_line: has won }";
+fn the_line_of_a_winner_is_an_election() {
     let steps =
         "steps: [{ when: leader-elected, timeout: 1s, pause: { target: subject, for: 1ms } }]";
     for (line, code, part) in [("has won", 0, "VALID"), ("has lost", 4, "leader-elected")] {
         let script = format!("sleep 0.3; [ $(hostname) = n1 ] || echo it {line}");
-        let project = Project::new(&script, "", &format!("{calibration}\n{steps}"));
+        let project = Project::new(&script, "", &format!("leader_line: has won\n{steps}"));
         let written = fs::read_to_string(project.0.path().join("s.yaml")).unwrap();
         project.write("s.yaml", &written.replace("nodes: 1", "nodes: 3"));
         project.expect("run s.yaml", code, part);

@@ -171,6 +171,6 @@ fn the_leader_of_binaries_is_inferred_only_if_a_fault_needs_it() {
         );
         project.expect("run s.yaml --system system.yaml", 0, parts)
     };
-    run("leader", &["inferred from traffic: n2 at"]);
+    run("leader", &["inferred: n2 at"]);
     assert!(!run("n2", &[]).contains("inferred"));
 }

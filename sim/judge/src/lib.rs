@@ -109,5 +109,5 @@ pub use stall::{
     FAULTS_ABANDONED, FAULTS_HELD, RESTART_DID_NOT_HELP, RESTART_HELPED, nodes_with_disk_errors,
 };
 pub use symptom::{Symptom, SymptomKind, symptom_of, symptom_of_model, symptom_of_operation};
-pub use tolerance::{CURABLE, LOST_TOLERANCE, OUTAGES, describe_lost_tolerance};
+pub use tolerance::{CURABLE, LOST_TOLERANCE, describe_lost_tolerance};
 pub use verdict::{Verdict, VerdictKind, Witness, worst_verdict};

@@ -94,7 +94,7 @@ fn check(view: &View<'_>) -> Verdict {
 }
 
 fn is_missed_deadline(witness: &Witness) -> bool {
-    crate::OUTAGES.contains(&witness.kind)
+    ["not-served", "no-writes"].contains(&witness.kind)
 }
 
 /// Returns whether a violation of `checker` holds however the truncated history would continue.

@@ -15,9 +15,6 @@ pub const CURABLE: [&str; 4] = [
     "dead-replica",
 ];
 
-/// Those that concern the whole service. A restart or a new leader can cure them too, but so can an operator.
-pub const OUTAGES: [&str; 2] = ["not-served", "no-writes"];
-
 pub(crate) fn check_tolerance(view: &View<'_>) -> Verdict {
     let mut undecided = Vec::new();
     for (_, entry) in view.entries() {
@@ -53,7 +50,7 @@ fn cured(at: SimTime, kind: &str, summary: &str) -> Verdict {
     let summary = format!(
         "{summary}. That was found with only the faults before {at}, because later ones can cure a node"
     );
-    match CURABLE.iter().chain(&OUTAGES).find(|it| **it == kind) {
+    match CURABLE.iter().find(|it| **it == kind) {
         Some(kind) => Witness::new(kind, at, vec![], summary)
             .with_hosts(hosts)
             .into(),

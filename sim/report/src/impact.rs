@@ -34,7 +34,7 @@ pub(crate) struct Impact<'h> {
     pub(crate) targets: Vec<Party>,
     /// The node among `targets` that was the leader when the effect began, if any.
     pub(crate) leader: Option<NodeId>,
-    /// True if `leader` was inferred from traffic.
+    /// True if `leader` was inferred.
     is_inferred: bool,
     /// The phrase that names the call which triggered the fault, if one did.
     call: String,

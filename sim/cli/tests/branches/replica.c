@@ -58,7 +58,7 @@ static int replicate(int peers, int nodes) {
 }
 
 int main(int argc, char **argv) {
-    int is_first = !strcmp(argv[2], "10.0.0.1"), nodes = atoi(argv[3]), on = 1, has_missed = 0, has_logged = 0, has_failed = 0;
+    int is_first = !strcmp(argv[2], "10.0.0.1"), nodes = atoi(argv[3]), on = 1, has_missed = 0, has_logged = 0;
     beats = mmap(NULL, 4096, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (!fork()) beat(NULL);
     pthread_t thread;
@@ -102,8 +102,7 @@ int main(int argc, char **argv) {
             while (fgets(line, sizeof line, in) && line[0] != '\r') {}
         if (is_first && sscanf(request, "PUT /%*[^=]=%31s", state.value) == 1) state.version++, save();
         int is_busy = IS("dies-later") && file >= 0 && now_ms() > boot + 3250 && now_ms() < boot + 30000;
-        int status = !is_first ? 421 : is_busy || has_failed || !replicate(peers, nodes) ? 503 : *state.value ? 200 : 404;
-        has_failed = status == 503 && IS("gives-up") && now_ms() > boot + 800;
+        int status = !is_first ? 421 : is_busy || !replicate(peers, nodes) ? 503 : *state.value ? 200 : 404;
         // The shared counter shows in the timing.
         usleep(*beats % 100);
         dprintf(fileno(in), "HTTP/1.0 %d X\r\nContent-Length: %zu\r\n\r\n%s", status, strlen(state.value), state.value);

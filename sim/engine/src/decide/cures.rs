@@ -17,8 +17,7 @@ use squall_history::{
     Entry, EntryKind, LossStep, NodeId, Notice, Observation, Party, SimTime, stream,
 };
 use squall_judge::{
-    CURABLE, LOST_TOLERANCE, OUTAGES, OVERTIME_ENDED, Verdict, check_history,
-    describe_lost_tolerance,
+    CURABLE, LOST_TOLERANCE, OVERTIME_ENDED, Verdict, check_history, describe_lost_tolerance,
 };
 use squall_run::{NODE_IN_DOUBT, Run, Trial, awaited_steps};
 use squall_scenario::Plan;
@@ -77,9 +76,7 @@ fn stuck_node(history: &[Entry]) -> Option<Curable> {
         .verdicts
         .into_iter()
         .find_map(|verdict| match verdict {
-            (CHECKER, Verdict::Invalid(witness))
-                if CURABLE.contains(&witness.kind) || OUTAGES.contains(&witness.kind) =>
-            {
+            (CHECKER, Verdict::Invalid(witness)) if CURABLE.contains(&witness.kind) => {
                 Some(Curable {
                     kind: witness.kind.to_string(),
                     summary: witness.summary,
@@ -131,20 +128,6 @@ fn moments(plan: &Plan, history: &[Entry], is_sampled: bool) -> Vec<SimTime> {
         all.extend((!restarts.is_empty()).then(|| *rng.pick(&restarts)));
     }
     all
-}
-
-/// Returns whether there is a doubt at this time, and no later action that the service may wait for.
-fn must_serve_at(plan: &Plan, history: &[Entry], at: SimTime) -> bool {
-    let actions = awaited_steps(plan);
-    let mut has_doubt = false;
-    for entry in history.iter().filter(|entry| entry.t >= at) {
-        match &entry.what {
-            EntryKind::Effect(effect) if actions.contains(&effect.fault.id) => return false,
-            EntryKind::Event { event, .. } => has_doubt |= entry.t == at && *event == NODE_IN_DOUBT,
-            _ => {}
-        }
-    }
-    has_doubt
 }
 
 /// Returns the times at which a node stopped after one of the `faults` was over, and before the heal.
@@ -206,10 +189,7 @@ pub(crate) fn decide(
                 summary: describe_lost_tolerance(&trial.loss, trial.step)?,
             })
         });
-        let counts = |found: &Curable| {
-            !OUTAGES.contains(&&*found.kind) || must_serve_at(&plan, &run.history, moment)
-        };
-        if let Some(Curable { kind, summary }) = rerun.violation.filter(counts).or(lost) {
+        if let Some(Curable { kind, summary }) = rerun.violation.or(lost) {
             further_runs::append(run, vec![Notice::Cured { at, kind, summary }]);
             break;
         }

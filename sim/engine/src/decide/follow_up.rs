@@ -6,7 +6,7 @@ use crate::{
     lab::{change::Change, executor::stop, further_runs::append},
 };
 use squall_history::{Incident, IncidentKind, NodeId, Notice, Party};
-use squall_judge::{CURABLE, LOST_TOLERANCE, OUTAGES};
+use squall_judge::{CURABLE, LOST_TOLERANCE};
 use squall_run::{Run, has_reached_work_limit};
 use squall_scenario::Plan;
 
@@ -36,7 +36,7 @@ pub(crate) fn follow_up(
             loss_control::decide(plan, change, run, systems),
         ));
     }
-    if CURABLE.into_iter().chain(OUTAGES).any(matters) {
+    if CURABLE.into_iter().any(matters) {
         let result = cures::decide(plan, change, run, systems);
         results.push(("the nodes before a later fault", result));
     }

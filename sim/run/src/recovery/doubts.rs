@@ -2,8 +2,7 @@
 //!
 //! A node is in doubt if it has not become ready within a failover, and is not hindered or is about
 //! to be stopped. It is also in doubt if one of its [habits](crate::record::habits) has lapsed, or if
-//! it prints [odd lines](crate::record::odd_lines). The leader is in doubt if clients get no result
-//! although nothing hinders the cluster.
+//! it prints [odd lines](crate::record::odd_lines).
 //!
 //! A doubt decides nothing. The engine ends the faults there in another run, which checks the nodes.
 
@@ -13,14 +12,12 @@ use crate::{
     record::habits::{Habit, Habits},
 };
 use squall_history::{
-    EffectChange as Change, EntryKind, Event, EventKind, EventSubject, NodeId, Observation, Party,
+    EffectChange as Change, EntryKind, Event, EventKind, EventSubject, NodeId, Party,
 };
-use squall_scenario::faults::{self, Family};
 use std::{collections::BTreeSet, time::Duration};
 
-/// The number of operations without a success, and the least time, after which the leader is in doubt.
-const UNSERVED_MIN: usize = 4;
-const UNSERVED_FOR: Duration = Duration::from_millis(300);
+/// The time that a node gets to catch up after a fault that has slowed it.
+const CATCH_UP: Duration = Duration::from_millis(300);
 
 /// The longest time for which a fault that slows a node explains its lapses.
 const SLOWED_MAX: Duration = Duration::from_secs(10);
@@ -68,7 +65,7 @@ fn slowed_nodes(context: &RunContext) -> BTreeSet<NodeId> {
             let EntryKind::Effect(effect) = &entry.what else {
                 continue;
             };
-            if effect.is_end() && now.since(entry.t) >= UNSERVED_FOR {
+            if effect.is_end() && now.since(entry.t) >= CATCH_UP {
                 ended.insert(&effect.fault.id);
             }
             let is_slowing = matches!(
@@ -85,44 +82,6 @@ fn slowed_nodes(context: &RunContext) -> BTreeSet<NodeId> {
         }
         slowed
     })
-}
-
-/// Returns the leader if the operations since the latest disturbance have long had no success.
-fn unserving_leader(context: &RunContext) -> Option<NodeId> {
-    let now = context.now();
-    let is_harmless = |kind: &str| {
-        faults::find(kind).is_some_and(|kind| matches!(kind.family, Family::Load | Family::Admin))
-    };
-    let invoked = context.recorder.inspect(|history| {
-        let mut invoked = Vec::new();
-        for entry in history.iter().rev() {
-            match &entry.what {
-                EntryKind::Invoke { .. } => invoked.push(entry.t),
-                EntryKind::Ok { .. } => return Some(invoked),
-                // A fault may have begun, and explain everything. After a boot, an election takes its time.
-                EntryKind::Effect(effect)
-                    if (effect.took_effect() || effect.is_start() || effect.is_end())
-                        && !is_harmless(&effect.fault.kind) =>
-                {
-                    return effect.is_end().then_some(invoked);
-                }
-                EntryKind::Node {
-                    saw: Observation::Booted { .. },
-                    ..
-                } => return None,
-                EntryKind::Event { event, .. } if *event == NODE_IN_DOUBT => return None,
-                _ => {}
-            }
-        }
-        None
-    })?;
-    let is_long =
-        now.since(*invoked.last()?) >= UNSERVED_FOR.max(context.plan.slowest_failover() / 4);
-    (invoked.len() >= UNSERVED_MIN
-        && is_long
-        && is_whole(context)
-        && slowed_nodes(context).is_empty())
-    .then(|| context.recorder.leader())?
 }
 
 /// Returns whether a habit of `node` has lapsed.
@@ -148,10 +107,7 @@ pub(crate) fn has_new_doubt(context: &RunContext) -> bool {
         Vec::from_iter(lapsed.map(|(id, _)| machine.node(*id)))
     });
     lapsed.any(|host| machine.is_running(host) && !machine.is_paused(host))
-        || habits(context).is_some_and(|habits| {
-            let has_odd_lines = !habits.lines().suspects.is_empty();
-            has_odd_lines || unserving_leader(context).is_some()
-        })
+        || habits(context).is_some_and(|habits| !habits.lines().suspects.is_empty())
 }
 
 /// Records each new doubt. Call this just before a fault takes effect, and before it is `stopping` a node.
@@ -167,8 +123,7 @@ pub(crate) fn record(interpreter: &Interpreter, stopping: Option<NodeId>) {
     let is_unhindered = !is_cut && members.iter().all(is_running);
     let peers = u64::from(context.plan.nodes() - 1);
     habits.lines().note_fault();
-    let mut suspects = std::mem::take(&mut habits.lines().suspects);
-    suspects.extend(unserving_leader(context));
+    let suspects = std::mem::take(&mut habits.lines().suspects);
     let has_lapse = members.iter().any(|id| is_lapsing(context, *id));
     let slowed = if has_lapse {
         slowed_nodes(context)

@@ -525,6 +525,10 @@ const CASES: &[Case] = &[
     ),
     InSchema("name: good", "name: good\nwhat_if: { names: [/wal] }"),
     InSchema("name: good", "name: good\ncalibration: automatic"),
+    InSchema(
+        "name: good",
+        "name: good\ncalibration: { startup: 1s, latency: 1ms, restart: 1s, leader_line: ' ' }",
+    ),
     BeyondSchema(
         "name: good",
         "name: good\ncalibration: { startup: 0s, latency: 1ms, restart: 1s, sites: [{ call: sync, path: a, cause: recovery, writes: 2, bytes: 9 }] }",

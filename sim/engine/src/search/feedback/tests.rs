@@ -92,7 +92,7 @@ fn the_cases_of_a_stack_keep_their_share_from_the_start() {
 }
 
 #[test]
-fn every_chain_and_every_site_has_an_early_turn() {
+fn every_backbone_and_every_site_has_an_early_turn() {
     let sites = |runs: &[Outline]| {
         let places = runs
             .iter()
@@ -101,9 +101,10 @@ fn every_chain_and_every_site_has_an_early_turn() {
         BTreeSet::from_iter(places.filter(|place| place.contains("file-"))).len()
     };
     let guided = search("all", 80, |_| false);
+    // Rounds and steady load keep their shares from the start, which are two thirds.
     let chains = outliner("all").chains().len();
     assert_eq!(
-        BTreeSet::from_iter(guided[..chains].iter().map(|run| run.chain)).len(),
+        BTreeSet::from_iter(guided[..chains * 3].iter().map(|run| run.chain)).len(),
         chains
     );
     let guided_sites = sites(&guided[..40]);
@@ -123,7 +124,7 @@ fn a_failure_that_needs_a_power_loss_is_repeated_less_but_not_never() {
 
 #[test]
 fn a_chain_of_long_runs_gets_fewer_of_them() {
-    let chains = "[soak, late-messages]";
+    let chains = "[soak, crash-after-reply]";
     let soaks = |runs: Vec<Outline>| runs.iter().filter(|run| run.chain == "soak").count();
     let guided = soaks(search(chains, 60, |_| false));
     let plain = soaks(consecutive(chains, 60));

@@ -146,8 +146,8 @@ fn inferred_leaders(history: &[Entry]) -> String {
     let listed = Vec::from_iter(leaders.by_ref().take(LISTED_MAX)).join(", ");
     match leaders.count() {
         _ if listed.is_empty() => listed,
-        0 => format!("leader      inferred from traffic: {listed}\n"),
-        more => format!("leader      inferred from traffic: {listed}, and {more} more\n"),
+        0 => format!("leader      inferred: {listed}\n"),
+        more => format!("leader      inferred: {listed}, and {more} more\n"),
     }
 }
 

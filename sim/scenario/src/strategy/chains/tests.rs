@@ -352,6 +352,19 @@ fn rounds_aim_at_a_candidate_because_an_inferred_leader_is_known_late() {
 }
 
 #[test]
+fn rounds_wait_for_the_winner_if_the_calibration_has_its_line() {
+    let calibration = CALIBRATION.replace("sites:", "leader_line: has won, sites:");
+    let mut scenario = scenario(&[ROUNDS, &calibration]);
+    let profile = std::sync::Arc::make_mut(&mut scenario.profile);
+    profile.capabilities.leaders = false;
+    profile.binary = Some(crate::BinarySystem::new("x", "x").into());
+    for text in (0..10).map(|seed| plan(&scenario, seed).to_yaml_text()) {
+        assert!(text.contains("\nleader_line: has won\n"), "{text}");
+        assert!(!text.contains("isolate: { as: candidate }"), "{text}");
+    }
+}
+
+#[test]
 fn rounds_send_single_operations_only_if_clients_can_choose_a_node() {
     let sends = |clients| {
         let plans = plans(&[ROUNDS, clients], 5);

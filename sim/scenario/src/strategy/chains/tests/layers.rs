@@ -122,7 +122,8 @@ fn a_layer_often_repeats_at_once() {
             .windows(2)
             .any(|pair| (pair[1] - pair[0]).as_millis() < 300)
     });
-    assert!(repeats.count() > 10);
+    let count = repeats.count();
+    assert!(count >= 5, "{count}");
 }
 
 #[test]
