@@ -330,6 +330,10 @@ impl DiskState {
             self.inodes
                 .values_mut()
                 .for_each(Inode::cancel_unreported_failure);
+            // A sync of the dead process would otherwise leave its error when it completes.
+            for sync in self.syncs.values_mut().filter(|sync| !sync.done) {
+                sync.failure = None;
+            }
         }
     }
 

@@ -336,6 +336,35 @@ fn full_disk_rejects_only_writes_that_need_more_space() {
 }
 
 #[test]
+fn a_failing_sync_that_outlives_its_process_does_not_fail_the_next_one() {
+    on_machine(0, |machine| async move {
+        let m = machine.clone();
+        run_on(&machine, 1, move || async move {
+            let file = SimDisk::current().open("f", OpenMode::New).await.unwrap();
+            file.append(vec![1]).await.unwrap();
+            let error = DiskChange::SingleError {
+                on: vec![DiskAccess::Sync],
+                errno: Errno::Eio,
+                rate: ALWAYS,
+            };
+            m.add_disk_fault(n(&m, 1), error);
+            let mut sync = Box::pin(file.sync_data());
+            let mut context = std::task::Context::from_waker(std::task::Waker::noop());
+            assert!(sync.as_mut().poll(&mut context).is_pending());
+        })
+        .await;
+        machine.end_process(n(&machine, 1), false);
+        run_on(&machine, 1, || async {
+            let disk = SimDisk::current();
+            let file = disk.open("f", OpenMode::Existing).await.unwrap();
+            file.append(vec![2]).await.unwrap();
+            file.sync_data().await.unwrap();
+        })
+        .await;
+    });
+}
+
+#[test]
 fn selected_operations_fail_and_a_failed_sync_makes_nothing_durable() {
     let mut survived = BTreeSet::new();
     for seed in 0..40 {
