@@ -234,7 +234,11 @@ impl Feedback {
             .iter()
             .min_by(|a, b| progress(a).total_cmp(&progress(b)))?;
         let chain = self.dominant_chain(&chains, plain).unwrap_or(behind.chain);
-        let outlined = self.outliner.seeds_of(chain, seeds).take(COMPARED);
+        // Sites and the cases of a stack recur, so the first seeds of every run could have the same ones.
+        let parts = [plain..seeds.end, seeds.start..plain].into_iter();
+        let outlined = parts
+            .flat_map(|part| self.outliner.seeds_of(chain, part))
+            .take(COMPARED);
         let mut all = Vec::from_iter(outlined.map(|seed| (seed, self.outliner.outline(seed))));
         let weights = Vec::from_iter(all.iter().map(|(_, outline)| self.weight(outline)));
         let mut rest = weights.iter().sum::<f64>() * rng.below(1 << 20) as f64 / f64::from(1 << 20);

@@ -63,22 +63,50 @@ fn loses_power(outline: &Outline) -> bool {
         .any(|feature| feature.contains(POWER_LOSS))
 }
 
-#[test]
-fn the_cases_of_a_stack_keep_their_share_from_the_start() {
+/// Returns the search of a stack in which the role `web` calls these others.
+fn search_of_stack(callees: &[&str]) -> Feedback {
     let mut service = service();
     service.gives.leaders = false;
     let mut binary = BinarySystem::new("shop", service.name);
-    binary
-        .roles
-        .extend(["web", "db"].map(|name| NodeRole::new(name, Some(1), name == "web")));
-    let text = "format: 1\nname: x\nduration: 10m\nworkloads: [notes: {}]\n\
-        swarm: { chains: all, feedback: true }\n\
-        calibration: { startup: 1s, latency: 20ms, restart: 1s, dependencies: [{ caller: web, callee: db }] }";
+    let names = ["web"].iter().chain(callees);
+    (binary.roles).extend(names.map(|name| NodeRole::new(*name, Some(1), *name == "web")));
+    let calls = callees
+        .iter()
+        .map(|name| format!("{{ caller: web, callee: {name} }}"));
+    let text = format!(
+        "format: 1\nname: x\nduration: 10m\nworkloads: [notes: {{}}]\n\
+         swarm: {{ chains: all, feedback: true }}\n\
+         calibration: {{ startup: 1s, latency: 20ms, restart: 1s, dependencies: [{}] }}",
+        Vec::from_iter(calls).join(", ")
+    );
     let services = vec![Arc::new(service)];
-    let scenario = parse_for_binaries("x", text, &Vocabulary { services }, &Arc::new(binary));
-    let mut feedback = Feedback::new(Outliner::new(
+    let scenario = parse_for_binaries("x", &text, &Vocabulary { services }, &Arc::new(binary));
+    Feedback::new(Outliner::new(
         scenario.unwrap_or_else(|error| panic!("{error}")),
-    ));
+    ))
+}
+
+#[test]
+fn every_case_of_a_stack_is_tried_even_if_their_number_divides_the_candidates() {
+    let mut feedback = search_of_stack(&["db", "cache", "queue", "mail"]);
+    let mut cases = BTreeSet::new();
+    for number in 0..100 {
+        let seed = feedback.choose(number);
+        let outline = feedback.outliner.outline(seed);
+        feedback.learn(&result(seed, &outline, false));
+        cases.extend((outline.chain == "dependency").then(|| outline.aims[0].parts[0].clone()));
+    }
+    cases.retain(|case| {
+        ["db ", "cache ", "queue ", "mail "]
+            .iter()
+            .any(|role| case.starts_with(role))
+    });
+    assert_eq!(cases.len(), 20, "{cases:?}");
+}
+
+#[test]
+fn the_cases_of_a_stack_keep_their_share_from_the_start() {
+    let mut feedback = search_of_stack(&["db"]);
     let seeds = Vec::from_iter((0..12).map(|number| feedback.choose(number)));
     let chains = Vec::from_iter(
         seeds

@@ -19,7 +19,7 @@ use squall_history::stream;
 const NAMED_TURNS: u32 = 3;
 
 impl Layer {
-    fn applies(self, scenario: &Scenario) -> bool {
+    pub(super) fn applies(self, scenario: &Scenario) -> bool {
         let allows_any = |kinds: &[&str]| kinds.iter().any(|kind| allows(scenario, kind));
         match self {
             Layer::DiskErrors => allows_any(&[IoError::NAME]),

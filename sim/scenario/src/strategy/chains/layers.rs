@@ -286,6 +286,10 @@ impl Timeline<'_> {
     }
 
     fn remove_client(&mut self, start: Start, choice: Choice) -> Duration {
+        // The run may have only some of the scenario's workloads.
+        if !Layer::Clients.applies(self.plan) {
+            return Duration::ZERO;
+        }
         let client = &Target::SomeClients(1);
         let length = if has_locks(&self.plan.workloads, &self.plan.service) {
             // The time after which a claim expires is unknown.
