@@ -49,7 +49,7 @@ fn the_leader_of_a_stack_is_among_its_replicas_and_runs_actions() {
     let faults = "faults:\n- { at: 700ms, action: { name: promote } }\n\
         - { when: { event: after-send, on: n2, to: [n3] }, delay: { target: n3, by: 1ms, for: 200ms } }";
     project.scenario(1, &[LOAD, faults]);
-    project.expect(&format!("{RUN} --save"), 0, &["from traffic: n2 at"]);
+    project.expect(&format!("{RUN} --save"), 0, &["inferred: n2 at"]);
     let history = project.path().join("reports/latest/s/0/history.jsonl");
     let history = fs::read_to_string(history).unwrap();
     let action = history.lines().find(|it| it.contains("promote")).unwrap();
