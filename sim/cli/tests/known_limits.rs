@@ -67,7 +67,7 @@ fn a_known_stale_read_without_a_place_covers_no_lost_write_and_no_other_scenario
     // The client soon overwrites the key, so only a rerun proves the loss.
     project.system("args: [forgetful]");
     let note = "covers only a stale-read, and this is a lost-write";
-    project.expect("sweep s.yaml --count 3", 1, &[note]);
+    project.expect("sweep s.yaml --count 8", 1, &[note]);
     assert_eq!(sweep(&project, "s.yaml --count 6")["known_runs"], 0);
     let records = fs::read_to_string(project.path().join("reports/latest/records.jsonl")).unwrap();
     assert!(!records.contains(r#""kind":"lost-write""#), "{records}");
@@ -88,7 +88,8 @@ fn a_known_stale_read_without_a_place_covers_no_lost_write_and_no_other_scenario
     mark(&project, ids(&sweep(&project, "late.yaml --count 3"))[0]);
     assert_known(&sweep(&project, "late.yaml --seeds 100..103"));
     project.system("args: [forgetful]");
-    project.expect("sweep late.yaml --count 3", 1, &[note]);
+    // In about half of the seeds, a write hides the loss.
+    project.expect("sweep late.yaml --count 8", 1, &[note]);
     assert_eq!(sweep(&project, "late.yaml --count 6")["known_runs"], 0);
 
     mark_as_released(
