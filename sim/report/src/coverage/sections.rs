@@ -48,7 +48,7 @@ impl Unreached<'_> {
             let (tried, all) = (self.tried, count(self.combinations, "combination"));
             lines.push(format!("tried {tried} of {all} of a site and a fault"));
         }
-        lines.extend(self.meetings.line());
+        lines.extend(self.meetings.lines());
         for ((_, label), names) in REACH.iter().zip(&self.names) {
             let listed = flat(&names[..names.len().min(NAMES_MAX)].join(", "));
             match names.len() {
