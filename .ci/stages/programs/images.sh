@@ -39,10 +39,10 @@ grep -q '^  needs: ' "$work/output" || fail "the bug has no tested cause"
 echo "The fixed version"
 export APP_VERSION=1.1
 # Few seeds have the bug, so these start with the one that has just failed.
-failed=$(sed -nE 's/.*"seed":"([0-9]+)","verdict":"invalid".*/\1/p' reports/latest/records.jsonl | sed -n 1p)
+failed=$(sed -nE 's/.*"seed":"([0-9]+)",[^{]*"verdict":"invalid".*/\1/p' reports/latest/records.jsonl | sed -n 1p)
 for sweep in first second; do
   as_user squall sweep scenarios/swarm.yaml --seed "$failed" --count 10 --recheck 0% --reports "$sweep"
-  sed -nE 's/.*"seed":"([0-9]+)","verdict":"valid".*"digest":"([0-9a-f]+)".*/\1 \2/p' "$sweep"/runs/2*/records.jsonl | sort -n >"$work/$sweep"
+  sed -nE 's/.*"seed":"([0-9]+)",[^{]*"verdict":"valid".*"digest":"([0-9a-f]+)".*/\1 \2/p' "$sweep"/runs/2*/records.jsonl | sort -n >"$work/$sweep"
 done
 [ "$(wc -l <"$work/first")" = 10 ] || fail "fewer than 10 seeds are valid"
 diff "$work/first" "$work/second" || fail "the rerun has other digests"

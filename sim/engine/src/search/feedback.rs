@@ -103,6 +103,7 @@ struct Recent {
 }
 
 /// The part of a result from which the search learns.
+#[derive(Default)]
 struct Lesson {
     /// The names of the triggers that fired.
     fired: Vec<String>,
@@ -292,6 +293,13 @@ impl Feedback {
             outline,
             lesson: None,
         });
+    }
+
+    /// Stops waiting for the result of `seed`, which will come only after all other runs.
+    pub(crate) fn do_without(&mut self, seed: u64) {
+        for recent in self.recent.iter_mut().filter(|recent| recent.seed == seed) {
+            recent.lesson.get_or_insert_default();
+        }
     }
 
     /// Learns from a run, which an earlier or another process may have chosen.

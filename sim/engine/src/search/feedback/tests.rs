@@ -167,6 +167,19 @@ fn a_missed_aim_is_preferred_until_it_seems_unreachable() {
 }
 
 #[test]
+fn a_parked_run_does_not_hold_up_the_search() {
+    let mut feedback = Feedback::new(outliner("all"));
+    let parked = feedback.choose(0);
+    for number in 1..LAG as u64 + 1 {
+        let seed = feedback.choose(number);
+        feedback.learn(&result(seed, &feedback.outliner.outline(seed), false));
+    }
+    assert!(!feedback.can_choose());
+    feedback.do_without(parked);
+    assert!(feedback.can_choose());
+}
+
+#[test]
 fn a_resumed_search_continues_as_the_original_would() {
     let start = || Feedback::new(outliner("all"));
     let mut original = start();

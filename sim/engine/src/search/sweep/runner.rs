@@ -392,9 +392,7 @@ impl Runner<'_> {
             state.execution.stop = limit;
             if limit.is_none() {
                 state.indexes.next();
-                // Feedback needs the results in order.
-                let may_park = run.is_ordinary() && run.candidates().is_none();
-                let park_after = self.settings.parking_share().filter(|_| may_park);
+                let park_after = self.settings.parking_share().filter(|_| run.is_ordinary());
                 let step = Step::Start(state.execution.log.seed_for(run), park_after);
                 return Ok(Some(Work::Run(state.queue.join(), index, step)));
             }

@@ -77,6 +77,10 @@ impl Runner<'_> {
         if limit.is_none_or(|limit| work < limit) {
             return Some(Step::Start(seed, limit));
         }
+        let searches = &mut state.execution.log.feedback;
+        if let Some(feedback) = searches.get_mut(self.runs[index].scenario()) {
+            feedback.do_without(seed);
+        }
         state.parking.count += 1;
         state.parking.waiting.push_back((index, seed));
         (self.on_event)(SweepEvent::Note(&format!(
