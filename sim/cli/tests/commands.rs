@@ -106,6 +106,7 @@ mod setup;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod stacks;
 mod standalone;
+mod step_assertions;
 mod steps;
 mod stored;
 mod support;

@@ -117,6 +117,10 @@ events! {
         "a node added entries to its log, before their sync";
     EntryCommitted = "entry-committed", Watched, Some(EventSubject::Node),
         "a node advanced its commit index";
+    ReadAcknowledged = "read-acknowledged", Watched, Some(EventSubject::Client),
+        "a read succeeded";
+    SendAcknowledged = "send-acknowledged", Watched, Some(EventSubject::Client),
+        "an operation of a `send` fault succeeded";
     StepsCompleted = "steps-completed", Feature, None,
         "the last step fired, and no step has timed out";
     // This is absent if the target `leader` was only a guess. No checker may rely on it.
@@ -182,6 +186,23 @@ impl Event {
     /// Returns whether a run derives the event only if its plan names it.
     pub fn is_watched(self) -> bool {
         self.origin() == EventOrigin::Watched
+    }
+
+    /// Returns the name without the selection of occurrences, such as `vote-granted` for
+    /// `vote-granted on learners`.
+    pub fn base_name(self) -> &'static str {
+        let name = self.name();
+        name.split_once(' ').map_or(name, |(base, _)| base)
+    }
+
+    /// Returns whether the event is the success of an operation, through any nodes or certain ones.
+    pub fn is_acknowledgement(self) -> bool {
+        let all = [
+            Event::WriteAcknowledged,
+            Event::ReadAcknowledged,
+            Event::SendAcknowledged,
+        ];
+        all.iter().any(|event| event.name() == self.base_name())
     }
 
     /// Looks up a service-independent event by name.

@@ -43,6 +43,7 @@ mod error_level;
 mod event;
 mod execution;
 mod file_calls;
+mod group_role;
 mod identity;
 mod ids;
 mod incident;
@@ -65,6 +66,7 @@ pub mod stacks;
 mod stall;
 mod state_difference;
 mod stats;
+mod step_check;
 mod stored;
 mod targets;
 mod time;
@@ -86,6 +88,7 @@ pub use execution::{
     Reply, Ruling, SlowResponses, Variation,
 };
 pub use file_calls::{Access as FileAccess, FileCallRecord};
+pub use group_role::{GroupRole, ReplicaGroup};
 pub use identity::{Identity, Subject};
 pub use ids::{ClientId, NodeId, OpId};
 pub use incident::{
@@ -115,6 +118,7 @@ pub use severity::{LineSeverity, is_lead, severity_of};
 pub use stall::Stall;
 pub use state_difference::{ReplicaValue, StateDifference};
 pub use stats::{Latency, OpCounts, Recovery, RunStats};
+pub use step_check::{CheckStage, Miss, StepCheck};
 pub use targets::target_nodes;
 pub use time::{SimTime, format_duration};
 pub use view::{CompletedOp, OpEnd, View, attach, attachment, exit_details_in, inherit};

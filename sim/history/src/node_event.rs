@@ -9,7 +9,7 @@ use std::{
 /// The occurrences of an event that concern certain nodes. In a plan, this is itself an [`Event`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NodeEvent {
-    /// An event whose subject is a node.
+    /// An event whose subject is a node, or an acknowledgement, which concerns the node that gave it.
     pub event: Event,
     /// The nodes, by their role just after the event.
     pub on: Callers,

@@ -7,7 +7,7 @@ use crate::places::PlaceProfile;
 use crate::resend::{Comparison, ResendRecord};
 use crate::state_difference::StateDifference;
 use crate::{
-    Incident, NodeId, OpId, Party, SimTime, Stall, assertions::AssertionSummary,
+    Incident, NodeId, OpId, Party, SimTime, Stall, StepCheck, assertions::AssertionSummary,
     execution::ExecutionRecord, identity::Identity,
 };
 use serde::{Deserialize, Serialize};
@@ -104,6 +104,8 @@ pub enum Notice {
         /// The id of the first step that was not.
         step: String,
     },
+    /// An assertion of a step has reached a stage.
+    Step(StepCheck),
     /// The invariants and the errors in the nodes' output, at the end of the run.
     Logs(Box<LogSummary>),
     /// The run gives a checker nothing to check.
@@ -141,7 +143,7 @@ impl Notice {
     pub fn host(&self) -> Option<Party> {
         match self {
             Notice::Errors(_) | Notice::Resent(_) | Notice::Compared(_) => None,
-            Notice::Unnoticed { .. } | Notice::Unfinished { .. } => None,
+            Notice::Unnoticed { .. } | Notice::Unfinished { .. } | Notice::Step(_) => None,
             Notice::Incident { host, .. } => Some(*host),
             Notice::Exit { node, .. } | Notice::Stall { node, .. } => Some(Party::Node(*node)),
             Notice::Loss { loss, .. } => loss.lost.first().copied().map(Party::Node),
@@ -203,6 +205,7 @@ impl fmt::Display for Notice {
                 write!(f, "has used nothing that {} affected", faults.join(", "))
             }
             Notice::Unfinished { step } => write!(f, "has not performed the step {step}"),
+            Notice::Step(check) => check.fmt(f),
             Notice::Unchecked { checker, reason } => {
                 write!(f, "does not test `{checker}`: {reason}")
             }

@@ -168,6 +168,11 @@ impl Op {
         self.0.changes_stored_state() && !self.may_change_members() && self.max_duration().is_zero()
     }
 
+    /// Returns whether the operation neither writes nor blocks by design.
+    pub fn is_plain_read(&self) -> bool {
+        !self.may_write() && self.max_duration().is_zero()
+    }
+
     /// Returns whether the operation can change the cluster's membership.
     pub fn may_change_members(&self) -> bool {
         self.0.may_change_members()

@@ -93,7 +93,7 @@ pub use liveness::{
 pub use log_index_map::LogIndexMap;
 pub use model::{check_linearizable, check_linearizable_with, without_minimization};
 pub use named_model::check_with_model;
-pub use never::LEADER_UNSEEN;
+pub use never::{LEADER_UNSEEN, MISSED_PREFIX, NEVER};
 pub use no_panic::{NO_PANIC, finding_of, findings, program_findings, row_of, rows, rule_of};
 pub use no_workload::{CHECK_PASSED, NO_WORKLOAD, TEST_EMPTY, TEST_PASSED};
 pub use quorum_writes::{QUICK_ERROR, QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};

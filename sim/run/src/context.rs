@@ -298,6 +298,10 @@ impl HistorySink for RunContext {
         self.record(what);
     }
 
+    fn note_order(&self, client: ClientId) {
+        self.recorder.note_order(client);
+    }
+
     fn sends(&self, client: ClientId) -> Option<u64> {
         self.recorder.io.as_ref().map(|io| io.sends(client))
     }

@@ -174,7 +174,7 @@ pub use record::{
     time_limits::record_time_limits,
 };
 pub use recovery::doubts::NODE_IN_DOUBT;
-pub use service_events::{FinalReads, Repetition, ServiceEvents, with_reported_events};
+pub use service_events::{FinalReads, KeyPlace, Repetition, ServiceEvents, with_reported_events};
 pub use squall_effect::AdminError;
 pub use squall_judge::{Checker, TEST_EMPTY, TEST_PASSED};
 pub use system::{AsSystem, Nodes, Suite, System, Transport};

@@ -1,5 +1,6 @@
 //! Records the history of a run, and all else that is observed of it.
 
+mod acknowledgements;
 pub(crate) mod admin_outcomes;
 pub(crate) mod assertions;
 pub(crate) mod audit;
@@ -12,6 +13,7 @@ pub(crate) mod disk_survey;
 pub(crate) mod divergence;
 pub(crate) mod error_lines;
 pub(crate) mod events;
+mod group_leaders;
 pub(crate) mod habits;
 pub(crate) mod history_sink;
 pub(crate) mod invariants;

@@ -39,8 +39,8 @@ impl Reporter {
 
     /// Returns whether the plan lists the event `name` under `never`, for any nodes.
     pub fn forbids(&self, name: &str) -> bool {
-        let mut limits = self.context.plan.never.iter();
-        limits.any(|never| NodeEvent::base(never.limit().event).name() == name)
+        let mut forbidden = self.context.plan.forbidden_events();
+        forbidden.any(|event| NodeEvent::base(event).name() == name)
     }
 
     /// Replaces what the lines without a newline report. It is recorded when the node stops or the run

@@ -19,6 +19,22 @@ pub trait ServiceEvents: Send {
     fn holder(&self) -> Option<ClientId> {
         None
     }
+
+    /// Returns the place of `key` at the start of a run whose keys are split across the replica groups
+    /// 1 to `groups`. Nodes report later moves as [`Observation::Shard`]. Without this method, targets
+    /// cannot select a group by a key.
+    fn place_of(&self, _key: &str, _groups: u64) -> Option<KeyPlace> {
+        None
+    }
+}
+
+/// The shard that has a key, and the replica group that has that shard.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct KeyPlace {
+    /// The id of the shard.
+    pub shard: u64,
+    /// The number of the group.
+    pub group: u64,
 }
 
 /// Returns a detector of the events that nodes report by name, as [`Observation::Reached`]. It
@@ -55,6 +71,10 @@ impl ServiceEvents for Detector {
 
     fn holder(&self) -> Option<ClientId> {
         self.others.holder()
+    }
+
+    fn place_of(&self, key: &str, groups: u64) -> Option<KeyPlace> {
+        self.others.place_of(key, groups)
     }
 }
 

@@ -5,7 +5,7 @@ pub use squall_effect::{
     Admin, ArmedFailpoint, ClockChange, Damage, DiskAccess, DiskChange, Effect, Errno,
     FailpointAction, Link, LinkChange, Party, PowerLoss, Signal,
 };
-use squall_history::{ClientId, NodeId};
+use squall_history::{ClientId, NodeId, ReplicaGroup};
 use std::collections::BTreeMap;
 
 /// The state of the run that a fault can use to resolve its targets when it fires.
@@ -17,6 +17,8 @@ pub struct ClusterView {
     pub clients: Vec<ClientId>,
     /// The node that most recently became leader, if it is still running.
     pub leader: Option<NodeId>,
+    /// Like `leader`, for each replica group that the fault's targets name.
+    pub group_leaders: BTreeMap<ReplicaGroup, NodeId>,
     /// The node or client that is the subject of the `when` event that triggered the fault.
     pub subject: Option<Party>,
     /// The client that last acquired the system's exclusive resource, such as a lock. It is `None`

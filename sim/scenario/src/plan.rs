@@ -41,11 +41,12 @@ impl std::ops::Deref for Plan {
 impl Plan {
     /// Takes the number of nodes, the workloads and the faults of `written` in their planned form.
     pub(crate) fn new(
-        written: WrittenPlan,
+        mut written: WrittenPlan,
         nodes: u32,
         workloads: Vec<Box<dyn PlannedWorkload>>,
         faults: Vec<PlannedFault>,
     ) -> Plan {
+        written.original = (written.has_assertions()).then(|| Arc::new(written.spec.clone()));
         Plan {
             written,
             nodes,
@@ -284,7 +285,11 @@ impl TryFrom<Scenario> for Plan {
 impl TryFrom<WrittenPlan> for Plan {
     type Error = NotAPlan;
 
-    fn try_from(written: WrittenPlan) -> Result<Plan, NotAPlan> {
+    /// An assertion of a step is dropped if the edit has changed what it depends on.
+    fn try_from(mut written: WrittenPlan) -> Result<Plan, NotAPlan> {
+        if let Some(original) = written.original.take() {
+            written.drop_unfounded_assertions(&original);
+        }
         Ok(PlannedParts::of(&written, Vec::new())?.into_plan(written))
     }
 }

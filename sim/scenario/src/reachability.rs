@@ -11,7 +11,7 @@ use crate::{
     yaml::{Diagnostic, SourceLocation},
 };
 use squall_history::{
-    Event, NodeEvent, Op,
+    Event, NodeEvent, Op, ReplicaGroup,
     calls::{CallFilter, CallPoint, Callers, FileCall},
 };
 use std::{collections::BTreeSet, sync::Arc};
@@ -35,6 +35,8 @@ struct Reachability {
     bugs: bool,
     /// Whether the data is split across several replica groups.
     sharded: bool,
+    /// The highest number of a replica group.
+    last_group: u64,
     /// Whether the leader is reported or can be inferred.
     has_leader: bool,
     /// Whether there is a timing seed, which marks a plan.
@@ -77,6 +79,7 @@ impl Reachability {
             ops,
             bugs,
             sharded: is_sharded(scenario),
+            last_group: scenario.last_group(),
             // A plan for one node may come from a scenario that also has larger clusters.
             has_leader: scenario.can_target_leader()
                 || (is_plan && scenario.profile.binary.is_some()),
@@ -166,6 +169,13 @@ impl Reachability {
                 (self.has_fault(&[Network]), "no fault cuts the network")
             }
             Event::WriteAcknowledged => (self.writes(), "no workload writes"),
+            Event::ReadAcknowledged => {
+                (self.ops.iter().any(Op::is_plain_read), "no workload reads")
+            }
+            Event::SendAcknowledged => (
+                self.kinds.iter().any(|kind| kind.name == "send"),
+                "the scenario has no `send`",
+            ),
             Event::SpaceExceeded if !self.writes() => (false, "no workload writes"),
             Event::SpaceExceeded => (
                 self.profile.capabilities.durable && self.has_fault(&[Disk, Failpoint]),
@@ -217,6 +227,10 @@ impl Reachability {
         }
         let Some(filter) = CallFilter::of(event) else {
             let on = NodeEvent::of(event).map(|node_event| node_event.on);
+            let has_only_commands = scenario.command_clients().len() == scenario.clients() as usize;
+            if on.is_some() && event.is_acknowledgement() && has_only_commands {
+                return Some("no client reports which node has served it");
+            }
             return (self.why_impossible(NodeEvent::base(event))).or(self.why_nobody(scenario, on));
         };
         let is_in_process = self.profile.binary.is_none() && scenario.system_file().is_none();
@@ -254,9 +268,26 @@ impl Reachability {
     fn why_nobody(&self, scenario: &Spec, callers: Option<Callers>) -> Option<&'static str> {
         match callers? {
             Callers::Leader | Callers::Followers => self.why_unmatched(&Target::LEADER),
+            Callers::InGroup(role) => self.why_no_group(role.group()),
             Callers::Learners => self.why_impossible(Event::MemberAdded),
             Callers::Named(name) if !scenario.binds(name) => Some("no fault or step has that `as`"),
             _ => None,
+        }
+    }
+
+    /// Returns the reason why the leader of `group` is never known.
+    fn why_no_group(&self, group: ReplicaGroup) -> Option<&'static str> {
+        match group {
+            _ if !self.profile.capabilities.shards => {
+                Some("this system does not report replica groups; write `leader` or `followers`")
+            }
+            ReplicaGroup::Number(1..) if !self.sharded => {
+                Some("the only replica group is 0; set `cluster.shards` to 2 or more")
+            }
+            ReplicaGroup::Number(number) if number > self.last_group => {
+                Some("the replica groups are numbered from 0 to `cluster.shards`")
+            }
+            ReplicaGroup::Number(_) | ReplicaGroup::OfKey(_) => None,
         }
     }
 
@@ -267,6 +298,7 @@ impl Reachability {
             _ if target.needs_leader() && !self.has_leader => {
                 Some("this system does not report leaders")
             }
+            Target::Chosen(PlannedTarget::InGroup(role)) => self.why_no_group(role.group()),
             Target::Chosen(PlannedTarget::Holder(_)) => match self.service.holder {
                 Some(holder) => self.why_impossible(holder.comes),
                 None => Some("this system has no exclusive resource that a client can hold"),
@@ -282,6 +314,15 @@ pub(crate) fn is_sharded(scenario: &Spec) -> bool {
 }
 
 impl Spec {
+    /// Returns the highest number of a replica group. With shards, those from 1 on store the keys.
+    pub fn last_group(&self) -> u64 {
+        if is_sharded(self) {
+            self.cluster.shards.0
+        } else {
+            0
+        }
+    }
+
     /// Returns whether `event` is one of the service's own.
     pub fn declares(&self, event: Event) -> bool {
         self.service.events.iter().any(|info| info.event == event)
@@ -366,6 +407,20 @@ impl ScenarioFile {
     pub(crate) fn why_never(&self) -> impl Fn(Event) -> Option<&'static str> {
         let possible = Reachability::of(self);
         move |event| possible.why_never_triggered(self, event)
+    }
+
+    /// Like [`Self::why_never`], for an event on which a verdict depends.
+    pub(crate) fn why_uncheckable(&self) -> impl Fn(Event) -> Option<&'static str> {
+        // No verdict may depend on an inferred leader.
+        let possible = Reachability {
+            has_leader: self.profile.capabilities.leaders,
+            ..Reachability::of(self)
+        };
+        move |event| {
+            possible
+                .why_never_triggered(self, event)
+                .or(why_too_long(event))
+        }
     }
 
     /// Returns the reason why the scenario's swarm never draws faults of this kind, or `None` if it
@@ -520,24 +575,31 @@ pub(crate) fn faults_are_reachable(plan: &WrittenPlan) -> bool {
     are_reachable
 }
 
-/// Reports each event under `never` that cannot occur anyway. `places` locates the items.
-pub(crate) fn check_never(d: &mut Decoder, scenario: &ScenarioFile, places: &[SourceLocation]) {
+/// Reports each event under `never` that cannot occur anyway. `places` locates the items of the
+/// section, and `step_places` the steps.
+pub(crate) fn check_never(
+    d: &mut Decoder,
+    scenario: &ScenarioFile,
+    places: &[SourceLocation],
+    step_places: &[SourceLocation],
+) {
+    let top_level = places
+        .iter()
+        .zip(scenario.never.iter().map(|never| never.limit().event));
+    let steps = step_places.iter().zip(scenario.steps());
+    let of_steps =
+        steps.flat_map(|(place, step)| step.forbidden().map(move |event| (place, event)));
     // One plan need not be able to produce the events. With `sensitivity`, it is enough that the
     // changed scenario can, which is checked on its own.
-    if places.is_empty() || scenario.world_seed.is_some() || scenario.sensitivity.is_some() {
+    if scenario.forbidden_events().next().is_none()
+        || scenario.world_seed.is_some()
+        || scenario.sensitivity.is_some()
+    {
         return;
     }
-    // No verdict may depend on an inferred leader.
-    let possible = Reachability {
-        has_leader: scenario.profile.capabilities.leaders,
-        ..Reachability::of(scenario)
-    };
-    for (place, never) in places.iter().zip(&scenario.never) {
-        let event = never.limit().event;
-        if let Some(reason) = possible
-            .why_never_triggered(scenario, event)
-            .or(why_too_long(event))
-        {
+    let why_uncheckable = scenario.why_uncheckable();
+    for (place, event) in top_level.chain(of_steps) {
+        if let Some(reason) = why_uncheckable(event) {
             let text = format!("forbidding `{}` checks nothing: {reason}", event.name());
             d.mistakes.push(Diagnostic::new(*place, text).help(MISSING));
         }

@@ -98,7 +98,7 @@ pub(super) fn pages(systems: &Systems) -> Vec<Page> {
         ),
         Page::new(
             "steps.md",
-            "Faults that wait for events and for each other; loops",
+            "Faults that wait for events and for each other; assertions; loops",
             include_str!("pages/steps.md.in"),
             &[],
         ),

@@ -1,6 +1,6 @@
 //! Provides a plain-English statement of the rule that each kind of violation breaks.
 
-use squall_judge::{NO_PANIC, rule_of};
+use squall_judge::{MISSED_PREFIX, NO_PANIC, rule_of};
 use squall_run::Pack;
 
 /// Returns a sentence that states the rule broken by a violation of this `checker` and `kind`.
@@ -61,6 +61,9 @@ fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
         }
         ("prompt", _) => {
             "After the faults end, every operation must complete within `latency_bound.within`."
+        }
+        ("never", _) if kind.starts_with(MISSED_PREFIX) => {
+            "An event that a step lists under `require` must occur within the step's timeout."
         }
         ("never", _) => "An event that the scenario lists under `never` must not occur.",
         (NO_PANIC, _) => rule_of(kind)?,

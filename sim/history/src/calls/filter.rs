@@ -1,7 +1,7 @@
 //! Selects the calls that a trigger counts. In a plan, such a filter is an [`Event`].
 
 use super::{FileCall, NodeCall, Side, messages::MessageFilter};
-use crate::{Event, EventKind, EventSubject, NodeId, assertions::quote};
+use crate::{Event, EventKind, EventSubject, GroupRole, NodeId, assertions::quote};
 use std::{
     collections::BTreeMap,
     fmt,
@@ -106,17 +106,20 @@ pub enum Callers {
     Nodes(&'static [NodeId]),
     /// The nodes that have most recently got this name with `as`.
     Named(&'static str),
+    /// The nodes that have a role in one replica group at the time of the call.
+    InGroup(GroupRole),
 }
 
 impl Callers {
-    /// Returns whether `node` is one of these nodes. No node counts as a learner, or has a name.
+    /// Returns whether `node` is one of these nodes. No node counts as a learner, has a name, or
+    /// has a role in a certain group.
     pub fn includes(self, node: NodeId, leader: impl FnOnce() -> Option<NodeId>) -> bool {
         match self {
             Callers::Node(own) => own == node,
             Callers::Leader => leader() == Some(node),
             Callers::Followers => leader() != Some(node),
             Callers::Nodes(all) => all.contains(&node),
-            Callers::Learners | Callers::Named(_) => false,
+            Callers::Learners | Callers::Named(_) | Callers::InGroup(_) => false,
         }
     }
 }
@@ -132,6 +135,7 @@ impl fmt::Display for Callers {
                 f.write_str(&Vec::from_iter(all.iter().map(NodeId::to_string)).join(" or "))
             }
             Callers::Named(name) => write!(f, "{{ as: {name} }}"),
+            Callers::InGroup(role) => role.fmt(f),
         }
     }
 }

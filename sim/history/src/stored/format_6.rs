@@ -113,6 +113,7 @@ fn as_state(notice: &Notice) -> Option<EntryKind> {
         Notice::Loss { .. }
         | Notice::GracefulRestart { .. }
         | Notice::Profile { .. }
+        | Notice::Step(_)
         | Notice::Resent(_) => under(OTHER, notice),
     };
     let node = match notice.host() {

@@ -4,7 +4,9 @@ use crate::final_reads::EtcdFinalReads;
 use squall_etcd_model as model;
 use squall_history::{ClientId, Codec, EntryKind, Event, Ownership, View};
 use squall_linear::{CheckResult, HistoryVerdict, RawHistory};
-use squall_run::{Checker, EventInfo, FinalReads, HolderTarget, PackModel, ServiceEvents, Suite};
+use squall_run::{
+    Checker, EventInfo, FinalReads, HolderTarget, KeyPlace, PackModel, ServiceEvents, Suite,
+};
 use squall_scenario::workloads::WorkloadKind;
 
 /// The model for `squall check --model kv`, which checks all keys together.
@@ -48,6 +50,12 @@ impl ServiceEvents for ModelEvents {
 
     fn holder(&self) -> Option<ClientId> {
         self.0.holder()
+    }
+
+    fn place_of(&self, key: &str, groups: u64) -> Option<KeyPlace> {
+        let shard = model::ops::shard_of(key);
+        let group = model::ops::initial_group(shard, groups);
+        Some(KeyPlace { shard, group })
     }
 }
 

@@ -108,6 +108,7 @@ impl<E: Env> Session<E> {
                 continue;
             }
             self.current.steer(order.node);
+            self.shared.history.note_order(self.id);
             return match self.perform(client, &op).await {
                 Some(answer) => lock().source.answered(&op, &answer),
                 None => lock().source.unanswered(&op),

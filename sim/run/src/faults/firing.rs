@@ -27,6 +27,8 @@
 //!   0 ── faults ── duration │ wait for the first write │ the same faults │ heal
 //! ```
 
+mod assertions;
+mod attempts;
 mod endings;
 mod orders;
 mod steps;
@@ -53,14 +55,18 @@ use crate::{
         doubts,
     },
 };
+use assertions::Assertions;
 use endings::{Ending, Running};
 use squall_effect::{DiskChange, Effect, Exemption, FailpointAction, Party};
 use squall_history::{
-    ClientId, EffectChange as Change, EffectResult, EntryKind, Event, FaultRef, NodeId, SimTime,
-    calls::CallFilter,
+    ClientId, EffectChange as Change, EffectResult, EntryKind, Event, FaultRef, NodeId, OpId,
+    SimTime, calls::CallFilter,
 };
 use squall_judge::find_early_faults;
-use squall_scenario::{ClusterView, FAULTS_EXTENDED, Plan, PlannedFault, faults::Family};
+use squall_scenario::{
+    ClusterView, FAULTS_EXTENDED, Plan, PlannedFault,
+    faults::{self, Family},
+};
 use std::{
     collections::{BTreeMap, BTreeSet},
     future::poll_fn,
@@ -90,6 +96,7 @@ pub(crate) struct Faults<'r> {
     plan: &'r Plan,
     agenda: Agenda,
     steps: Steps<'r>,
+    assertions: Assertions<'r>,
     /// The faults that an event or a step may end.
     running: Vec<Running>,
     /// The nodes or clients that each named fault targeted, keyed by the name in the fault's `as:`
@@ -118,6 +125,7 @@ impl<'r> Faults<'r> {
             calls,
             plan: &context.plan,
             steps: Steps::new(context),
+            assertions: Assertions::new(context),
             running: Vec::new(),
             agenda: Agenda::new(context.plan.planned_faults()),
             unseen: UnseenRestarts::new(context),
@@ -228,7 +236,7 @@ impl<'r> Faults<'r> {
                 }
                 Wake::Event(awaited) => {
                     for (event, host) in self.calls.take_heard() {
-                        self.react(event, Some(host));
+                        self.react(event, Some(host), None);
                     }
                     self.handle_calls(self.calls.take_held());
                     if awaited.event == TEST_ENDED {
@@ -278,7 +286,12 @@ impl<'r> Faults<'r> {
 
     /// Reacts to an event, and passes it to the faults that start or end with it.
     fn handle_event(&mut self, awaited: AwaitedEvent) {
-        let AwaitedEvent { at, event, subject } = awaited;
+        let AwaitedEvent {
+            at,
+            event,
+            subject,
+            op,
+        } = awaited;
         if event == Event::FailpointHit {
             self.handle_failpoint_hits();
         } else if event == MESSAGE_MATCHED {
@@ -294,18 +307,19 @@ impl<'r> Faults<'r> {
         }
         // The relevant calls have already been handled, while their hosts were held.
         if event != CALL_HEARD && CallFilter::of(event).is_none() {
-            self.react(event, subject);
+            self.react(event, subject, op);
         }
         for id in self.agenda.on_event(at, event, subject) {
             self.interpreter.context.past().note_trigger(&id, at);
         }
     }
 
-    /// Passes an event to the faults that end with it, and then to the current step.
-    fn react(&mut self, event: Event, subject: Option<Party>) {
+    /// Passes an event to the faults that end with it, and then to the current step. `op` is the
+    /// operation whose success it is.
+    fn react(&mut self, event: Event, subject: Option<Party>, op: Option<OpId>) {
         self.end_message_faults(|_, until| until == Some(event));
         self.end_running(|it| it.until == Some(event));
-        self.count_for_step(event, subject);
+        self.count_for_step(event, subject, op);
     }
 
     /// Delays the faults that have not started, and the end of the period of faults, by `delay`.
@@ -476,6 +490,8 @@ impl<'r> Faults<'r> {
 
     /// Ends the active faults at the request of a command, and restarts the nodes that are down.
     fn stop_faults(&mut self) {
+        self.assertions
+            .void("the faults were stopped early".to_string());
         for action in self.agenda.take_follow_ups() {
             if let Action::FollowUp(firing, fault, effect) = action
                 && self.processes.includes(firing)
@@ -527,11 +543,18 @@ impl<'r> Faults<'r> {
             return self.give_order(fault, *order);
         }
         let context = &self.interpreter.context;
-        let Some(effect) = context
-            .spared
-            .get()
-            .map_or(Some(effect.clone()), |spared| effect.sparing(*spared))
-        else {
+        let applied = match context.spared.get() {
+            Some(spared) => {
+                let applied = effect.clone().sparing(*spared);
+                if applied != Some(effect) {
+                    self.assertions
+                        .void(format!("an experiment has limited `{}`", fault.id));
+                }
+                applied
+            }
+            None => Some(effect),
+        };
+        let Some(effect) = applied else {
             return;
         };
         if self.processes.includes(firing) {
@@ -698,7 +721,7 @@ impl<'r> Faults<'r> {
 
     fn fire(&mut self, fault: &PlannedFault, subject: Option<Party>) {
         // A plan may have thousands of names, so the view borrows them.
-        let view = self.take_view(subject);
+        let view = self.take_view(fault, subject);
         let bound = self.fire_in(fault, &view);
         self.bound = view.bound;
         self.bound.extend(fault.bind.clone().zip(bound));
@@ -831,12 +854,18 @@ impl<'r> Faults<'r> {
         }
     }
 
-    fn take_view(&mut self, subject: Option<Party>) -> ClusterView {
+    fn take_view(&mut self, fault: &PlannedFault, subject: Option<Party>) -> ClusterView {
         let context = &self.interpreter.context;
         let mut nodes = self.interpreter.membership.started();
         nodes.retain(|it| !self.interpreter.membership.state(*it).has_completed);
+        let targets = faults::targets(&*fault.fault.written());
+        let groups = targets.iter().filter_map(|target| target.group());
+        let leader_of = |group| context.recorder.leader_of(group, context.plan.last_group());
         ClusterView {
             nodes,
+            group_leaders: groups
+                .filter_map(|group| Some((group, leader_of(group)?)))
+                .collect(),
             clients: (1..=context.plan.clients()).map(ClientId).collect(),
             leader: context.recorder.leader(),
             subject,

@@ -15,9 +15,15 @@ const NEED_LEADER: [Event; 4] = [
 /// Records the events of unfinished lines, and whether a forbidden event could not have been seen.
 pub(crate) fn conclude(context: &RunContext) {
     context.recorder.finish_lines(context.machine.now_and_cut());
-    let plan = &context.plan;
-    let needs_leader = |event: Event| NEED_LEADER.contains(&event) && !plan.declares(event);
-    let mut forbidden = plan.never.iter().map(|never| never.limit().event);
+    if (context.plan.forbidden_events()).any(|event| is_invisible(context, event)) {
+        let event = LEADER_UNSEEN;
+        context.record(EntryKind::Event { event, node: None });
+    }
+}
+
+/// Returns whether `event` needs a report of leadership, which no node has made so far.
+pub(crate) fn is_invisible(context: &RunContext, event: Event) -> bool {
+    let event = NodeEvent::base(event);
     let is_leader = |what: &EntryKind| {
         matches!(
             what,
@@ -30,11 +36,8 @@ pub(crate) fn conclude(context: &RunContext) {
             }
         )
     };
-    if plan.profile().capabilities.leaders
-        && forbidden.any(|event| needs_leader(NodeEvent::base(event)))
+    context.plan.profile().capabilities.leaders
+        && NEED_LEADER.contains(&event)
+        && !context.plan.declares(event)
         && !context.recorder.has_recorded(is_leader)
-    {
-        let event = LEADER_UNSEEN;
-        context.record(EntryKind::Event { event, node: None });
-    }
 }

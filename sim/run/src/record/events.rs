@@ -1,11 +1,11 @@
 //! Derives named events, such as `leader-changed`, from history entries.
 
-use crate::service_events::ServiceEvents;
+use crate::{record::group_leaders::GroupLeaders, service_events::ServiceEvents};
 use squall_collections::{Collect, Lookup, LookupSet};
 use squall_effect::{Party, budget::Configurations};
 use squall_history::{
-    ClientId, DiskHealth, EntryKind, Event, EventSubject, Failure, NodeEvent, NodeId, Observation,
-    OpId, Role,
+    CheckStage, ClientId, DiskHealth, EntryKind, Event, EventSubject, Failure, NodeEvent, NodeId,
+    Notice, Observation, OpId, ReplicaGroup, Role,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,6 +14,7 @@ pub(crate) struct EventDeriver {
     service: Box<dyn ServiceEvents>,
     leader: Option<NodeId>,
     leaders: u64,
+    groups: GroupLeaders,
     open_writes: LookupSet<OpId>,
     /// The log index and the members of the latest reported membership.
     members: Option<(u64, BTreeSet<NodeId>)>,
@@ -24,7 +25,7 @@ pub(crate) struct EventDeriver {
     in_flight: Lookup<OpId, ClientId>,
     was_acknowledged: bool,
     pub(super) in_final_reads: bool,
-    /// The events that the scenario lists under `never`. Every occurrence of these is recorded.
+    /// The events that a `never` has forbidden so far. Every occurrence of these is recorded.
     forbidden: BTreeSet<Event>,
     /// The indexes of the membership entries in each node's log.
     membership_indexes: BTreeMap<NodeId, BTreeSet<u64>>,
@@ -59,6 +60,7 @@ impl EventDeriver {
             service,
             leader: None,
             leaders: 0,
+            groups: GroupLeaders::default(),
             open_writes: LookupSet::default(),
             members: None,
             voters: BTreeSet::new(),
@@ -83,6 +85,21 @@ impl EventDeriver {
         self.leader
     }
 
+    /// Like [`Self::leader`], for any of the groups 0 to `last_group`.
+    pub(crate) fn leader_of(&self, group: ReplicaGroup, last_group: u64) -> Option<NodeId> {
+        let number = match group {
+            ReplicaGroup::Number(number) => number,
+            ReplicaGroup::OfKey(_) if last_group == 0 => 0,
+            ReplicaGroup::OfKey(key) => self
+                .groups
+                .group_of(self.service.place_of(key, last_group)?),
+        };
+        match number {
+            0 => self.leader,
+            _ => self.groups.leader(number),
+        }
+    }
+
     /// Updates the state with a history entry, and returns the events that the entry implies.
     pub(crate) fn derive(&mut self, what: &EntryKind, link_is_cut: bool) -> Vec<DerivedEvent> {
         if let EntryKind::Node {
@@ -91,6 +108,7 @@ impl EventDeriver {
         } = what
         {
             self.configurations.observe(*node, observation);
+            self.groups.observe(*node, observation);
             if let Observation::Group {
                 group,
                 saw: observation,
@@ -113,6 +131,10 @@ impl EventDeriver {
         }
         if let EntryKind::Never(limit) = what {
             self.forbidden.insert(limit.event);
+        } else if let Some(Notice::Step(check)) = what.notice()
+            && matches!(check.stage, CheckStage::Forbidden { .. })
+        {
+            self.forbidden.insert(check.event);
         }
         // The final reads exist only for the checkers, so only a forbidden event counts from then on.
         self.in_final_reads |= matches!(what, EntryKind::FinalReads);

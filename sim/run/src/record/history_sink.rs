@@ -10,6 +10,9 @@ pub trait HistorySink: Send + Sync {
     /// Appends an entry at the current time.
     fn write(&self, what: EntryKind);
 
+    /// Notes that the next operation of `client` is that of a `send` fault.
+    fn note_order(&self, _client: ClientId) {}
+
     /// Returns how many times the client has written to a connection, if that is tracked.
     fn sends(&self, _client: ClientId) -> Option<u64> {
         None

@@ -13,7 +13,7 @@ use crate::{
         monitor::{ContinueFn, Monitor},
         skipped_tests::SkippedTests,
         tee::tee,
-        watched::Watched,
+        watched::{Leaders, Watched},
     },
     service_events::ServiceEvents,
 };
@@ -23,7 +23,8 @@ use squall_effect::{
 };
 use squall_history::{
     ClientId, EffectChange, Entry, EntryKind, Event, History, Incident, IncidentKind, LogSummary,
-    NodeId, Notice, Observation, SimTime, assertions::SdkReport, calls::Callers, incidents,
+    NodeId, Notice, Observation, OpId, ReplicaGroup, SimTime, assertions::SdkReport,
+    calls::Callers, incidents,
 };
 use squall_judge::Elections;
 use squall_machine::{HostId, Tap, Watcher};
@@ -47,6 +48,8 @@ pub(crate) struct AwaitedEvent {
     pub(crate) at: SimTime,
     pub(crate) event: Event,
     pub(crate) subject: Option<Party>,
+    /// The operation whose success has caused it.
+    pub(crate) op: Option<OpId>,
 }
 
 struct RecorderState {
@@ -275,7 +278,12 @@ impl Recorder {
 
     /// Makes [`Recorder::poll_event`] return an event that is not derived from the history.
     pub(crate) fn announce(&self, at: SimTime, event: Event, subject: Party) {
-        self.lock().announce(at, event, Some(subject));
+        self.lock().announce(AwaitedEvent {
+            at,
+            event,
+            subject: Some(subject),
+            op: None,
+        });
     }
 
     /// Takes the next occurrence of an event set with [`Recorder::await_events`].
@@ -325,11 +333,41 @@ impl Recorder {
         self.lock().leader()
     }
 
+    /// Returns the reported leader of one of the groups 0 to `last_group`, if it is still running.
+    pub(crate) fn leader_of(&self, group: ReplicaGroup, last_group: u64) -> Option<NodeId> {
+        self.lock().events.leader_of(group, last_group)
+    }
+
+    /// Notes that the next operation of `client` is that of a `send` fault.
+    pub(crate) fn note_order(&self, client: ClientId) {
+        let mut state = self.lock();
+        let watched = state.watched.as_mut();
+        if let Some(all) = watched.and_then(|watched| watched.acknowledgements.as_mut()) {
+            all.ordered.insert(client);
+        }
+    }
+
+    /// Returns the operations of `send` faults so far, if the plan names `send-acknowledged`.
+    pub(crate) fn sent_operations(&self) -> BTreeSet<OpId> {
+        let state = self.lock();
+        let all = state
+            .watched
+            .iter()
+            .flat_map(|watched| &watched.acknowledgements);
+        all.flat_map(|all| &all.sent).copied().collect()
+    }
+
     /// Returns whether `node` is now one of the nodes `on`.
     pub(crate) fn is_among(&self, on: Callers, node: NodeId) -> bool {
         let state = self.lock();
         match &state.watched {
-            Some(watched) => watched.is_among(on, node, state.leader()),
+            Some(watched) => {
+                let leaders = Leaders {
+                    first: state.leader(),
+                    reported: &state.events,
+                };
+                watched.is_among(on, node, leaders)
+            }
             None => on.includes(node, || state.leader()),
         }
     }
@@ -388,7 +426,7 @@ impl Recorder {
         {
             let mut events = step(inferred);
             state.add_watched(None, &mut events);
-            state.publish(at, events);
+            state.publish(at, events, None);
         }
     }
 
@@ -607,8 +645,11 @@ impl RecorderState {
 
     fn add_watched(&mut self, what: Option<&EntryKind>, events: &mut Vec<DerivedEvent>) {
         if self.watched.is_some() && (what.is_some() || !events.is_empty()) {
-            let leader = self.leader();
-            (self.watched.iter_mut()).for_each(|it| it.extend(what, leader, events));
+            let leaders = Leaders {
+                first: self.leader(),
+                reported: &self.events,
+            };
+            (self.watched.iter_mut()).for_each(|it| it.extend(what, leaders, events));
         }
     }
 
@@ -651,8 +692,12 @@ impl RecorderState {
         }
         self.add_watched(Some(&what), &mut events);
         let applied = self.admin.observe(&what, &events);
+        let succeeded = match what {
+            EntryKind::Ok { op, .. } => Some(op),
+            _ => None,
+        };
         self.history.push(Entry { t, what });
-        self.publish(t, events);
+        self.publish(t, events, succeeded);
         for effect in applied {
             let what = EntryKind::Effect(Box::new(effect));
             self.history.push(Entry { t, what });
@@ -676,8 +721,9 @@ impl RecorderState {
         }
     }
 
-    /// Records derived events, and queues those that can trigger faults.
-    fn publish(&mut self, t: SimTime, events: Vec<DerivedEvent>) {
+    /// Records derived events, and queues those that can trigger faults. `op` is the operation whose
+    /// success has caused them.
+    fn publish(&mut self, t: SimTime, events: Vec<DerivedEvent>, op: Option<OpId>) {
         for derived in events {
             let DerivedEvent {
                 event,
@@ -692,7 +738,12 @@ impl RecorderState {
                 first.entry(event).or_insert(t);
             }
             if self.awaited.contains(&event) {
-                self.announce(t, event, subject);
+                self.announce(AwaitedEvent {
+                    at: t,
+                    event,
+                    subject,
+                    op,
+                });
             }
             if recorded {
                 let node = subject.and_then(|party| {
@@ -710,8 +761,8 @@ impl RecorderState {
         }
     }
 
-    fn announce(&mut self, at: SimTime, event: Event, subject: Option<Party>) {
-        self.unseen.push_back(AwaitedEvent { at, event, subject });
+    fn announce(&mut self, awaited: AwaitedEvent) {
+        self.unseen.push_back(awaited);
         self.event_waker.take().into_iter().for_each(Waker::wake);
     }
 

@@ -1,6 +1,9 @@
 //! Derives the events that exist only in the runs whose plans name them.
 
-use crate::record::events::DerivedEvent;
+use crate::record::{
+    acknowledgements::Acknowledgements,
+    events::{DerivedEvent, EventDeriver},
+};
 use squall_effect::Party;
 use squall_history::{
     EntryKind, Event, NodeEvent, NodeId, Observation, Role,
@@ -20,7 +23,7 @@ impl Listed {
     pub(crate) fn of(plan: &Plan) -> Listed {
         Listed {
             pending: plan.sometimes.iter().copied().collect(),
-            forbidden: plan.never.iter().map(|it| it.limit().event).collect(),
+            forbidden: plan.forbidden_events().collect(),
         }
     }
 
@@ -28,6 +31,15 @@ impl Listed {
     pub(crate) fn take(&mut self, event: Event) -> bool {
         self.pending.remove(&event) | self.forbidden.contains(&event)
     }
+}
+
+/// The leaders at one instant.
+#[derive(Clone, Copy)]
+pub(crate) struct Leaders<'e> {
+    /// The leader of the first group, which may be inferred.
+    pub(crate) first: Option<NodeId>,
+    /// The source of those that nodes have reported.
+    pub(crate) reported: &'e EventDeriver,
 }
 
 pub(crate) struct Watched {
@@ -41,6 +53,9 @@ pub(crate) struct Watched {
     memberships: BTreeMap<NodeId, BTreeMap<u64, bool>>,
     /// The hosts that have each name of `as`.
     pub(super) names: BTreeMap<String, Vec<Party>>,
+    /// This is set if the plan names an acknowledgement that not every run derives.
+    pub(super) acknowledgements: Option<Acknowledgements>,
+    last_group: u64,
     is_over: bool,
 }
 
@@ -59,7 +74,16 @@ impl Watched {
         let mut callers = filters
             .flat_map(|it| [it.on, it.receiving_role()])
             .flatten();
-        let is_needed = callers.any(|it| matches!(it, Callers::Learners | Callers::Named(_)));
+        let is_needed = callers.any(|it| {
+            matches!(
+                it,
+                Callers::Learners | Callers::Named(_) | Callers::InGroup(_)
+            )
+        });
+        let follows_operations = plain
+            .iter()
+            .chain(of_nodes.keys())
+            .any(|event| event.is_acknowledgement());
         (is_needed || !plain.is_empty() || !of_nodes.is_empty()).then(|| Watched {
             plain,
             of_nodes,
@@ -68,11 +92,13 @@ impl Watched {
             votes: BTreeMap::new(),
             memberships: BTreeMap::new(),
             names: BTreeMap::new(),
+            acknowledgements: follows_operations.then(Acknowledgements::default),
+            last_group: plan.last_group(),
             is_over: false,
         })
     }
 
-    pub(crate) fn is_among(&self, on: Callers, node: NodeId, leader: Option<NodeId>) -> bool {
+    pub(crate) fn is_among(&self, on: Callers, node: NodeId, leaders: Leaders<'_>) -> bool {
         match on {
             Callers::Learners => {
                 let latest = self
@@ -85,7 +111,11 @@ impl Watched {
                 .names
                 .get(name)
                 .is_some_and(|it| it.contains(&Party::Node(node))),
-            _ => on.includes(node, || leader),
+            Callers::InGroup(role) => role.includes(
+                node,
+                leaders.reported.leader_of(role.group(), self.last_group),
+            ),
+            _ => on.includes(node, || leaders.first),
         }
     }
 
@@ -100,7 +130,7 @@ impl Watched {
     pub(crate) fn extend(
         &mut self,
         what: Option<&EntryKind>,
-        leader: Option<NodeId>,
+        leaders: Leaders<'_>,
         events: &mut Vec<DerivedEvent>,
     ) {
         self.is_over |= matches!(what, Some(EntryKind::FinalReads));
@@ -114,11 +144,26 @@ impl Watched {
         let is_of_leader = |event| matches!(event, Event::LeaderElected | Event::LeaderDeposed);
         let found = found.filter(|(event, _)| !self.is_over || is_of_leader(*event));
         let mut added = Vec::from_iter(found.filter(|it| self.plain.contains(&it.0)));
+        let acknowledgement = self.acknowledgements.as_mut().zip(what);
+        let acknowledgement = acknowledgement.and_then(|(all, what)| all.observe(what));
+        let acknowledgement = acknowledgement.filter(|_| !self.is_over);
+        if let Some(success) = &acknowledgement {
+            let named = success
+                .events
+                .iter()
+                .filter(|event| self.plain.contains(event));
+            added.extend(named.map(|event| (*event, Some(Party::Client(success.client)))));
+        }
+        let server = acknowledgement.and_then(|success| success.server);
         let bases = events.iter().map(|it| (it.event, it.subject));
         for (base, subject) in Vec::from_iter(bases.chain(added.iter().copied())) {
+            let subject = match subject {
+                Some(Party::Client(_)) => server.map(Party::Node),
+                other => other,
+            };
             let is_selected = |it: &NodeEvent| {
                 it.event == base
-                    && matches!(subject, Some(Party::Node(node)) if self.is_among(it.on, node, leader))
+                    && matches!(subject, Some(Party::Node(node)) if self.is_among(it.on, node, leaders))
             };
             let selected = self.of_nodes.iter().filter(|it| is_selected(it.1));
             added.extend(selected.map(|it| (*it.0, subject)));

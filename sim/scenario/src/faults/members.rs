@@ -13,7 +13,7 @@ use crate::{
     values::{Number, Span},
 };
 use squall_effect::Order;
-use squall_history::{Event, NodeId, SeededStream};
+use squall_history::{Event, GroupRole, NodeId, SeededStream};
 use std::time::Duration;
 
 arguments! {
@@ -310,8 +310,9 @@ impl PlannedEffects for PlannedReplace {
         PlannedFacts {
             newcomers: match &self.target {
                 PlannedTarget::Named(parties) => parties.len() as u32,
-                PlannedTarget::Followers => 8,
+                PlannedTarget::Followers | PlannedTarget::InGroup(GroupRole::Followers(_)) => 8,
                 PlannedTarget::Leader
+                | PlannedTarget::InGroup(GroupRole::Leader(_))
                 | PlannedTarget::Follower(_)
                 | PlannedTarget::Subject
                 | PlannedTarget::Holder(_)

@@ -317,6 +317,7 @@ mod tests {
             leader: leader.map(NodeId),
             subject: None,
             holder: None,
+            group_leaders: Default::default(),
             bound: Default::default(),
         };
         match fault.effects(&view).first() {
@@ -402,6 +403,7 @@ mod tests {
             leader: None,
             subject: Some(subject),
             holder: None,
+            group_leaders: Default::default(),
             bound: Default::default(),
         };
         let size = RunSize {
@@ -451,6 +453,7 @@ mod tests {
             leader: None,
             subject: None,
             holder: None,
+            group_leaders: Default::default(),
             bound: Default::default(),
         };
         for nodes in 4..=9 {

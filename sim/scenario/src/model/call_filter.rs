@@ -4,16 +4,17 @@ use super::names::Name;
 use crate::{
     Decoder, Vocabulary,
     language::{Value, arguments, as_text, as_written, schema, word_value},
+    target::names_group_role,
+    values::interned,
     yaml::{Kind, Node, invalid},
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_history::{
-    Event, NodeEvent, NodeId,
+    Event, GroupRole, NodeEvent, NodeId,
     assertions::short_message,
     calls::{CallFilter, CallPoint, Callers, FileCall, Period, is_valid_pattern},
 };
-use std::{any::Any, sync::Mutex};
 
 /// The value of `event` in a selector, which may also name a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -151,7 +152,8 @@ word_value!(
     [("recovery", Period::Recovery), ("service", Period::Service)]
 );
 
-const CALLERS: &str = "`n1`, `[n1, n2]`, `leader`, `followers`, `learners` or `{ as: NAME }`";
+const CALLERS: &str =
+    "`n1`, `[n1, n2]`, `leader`, `followers`, `learners`, `{ as: NAME }` or `{ leader_of: 1 }`";
 
 arguments! {
     /// The nodes that a fault or a step has named.
@@ -159,19 +161,6 @@ arguments! {
         /// the name
         name ["as"]: Name,
     }
-}
-
-/// Returns a lasting copy of `value`. Each is leaked once, because a trigger is `Copy`.
-fn interned<T: PartialEq + Send + Sync + 'static>(value: T) -> &'static T {
-    static ALL: Mutex<Vec<&'static (dyn Any + Send + Sync)>> = Mutex::new(Vec::new());
-    let mut all = ALL.lock().expect("this mutex is never poisoned");
-    let known = (all.iter().copied())
-        .find_map(|interned| interned.downcast_ref().filter(|known| **known == value));
-    known.unwrap_or_else(|| {
-        let leaked: &'static T = Box::leak(Box::new(value));
-        all.push(leaked);
-        leaked
-    })
 }
 
 impl Value for Callers {
@@ -186,6 +175,9 @@ impl Value for Callers {
         if node.get("as").is_some() {
             let name = NamedNodes::read(decoder, node)?.name.0;
             return Some(Callers::Named(interned(name)));
+        }
+        if names_group_role(node) {
+            return GroupRole::read(decoder, node).map(Callers::InGroup);
         }
         let nodes = (1..=99).map(|id| Callers::Node(NodeId(id)));
         let all = [Callers::Leader, Callers::Followers, Callers::Learners]
@@ -204,6 +196,7 @@ impl Value for Callers {
                 name: Name(name.to_string()),
             }
             .write(),
+            Callers::InGroup(role) => role.write(),
             _ => self.to_string().into(),
         }
     }
@@ -214,6 +207,11 @@ impl Value for Callers {
 
     fn schema(vocabulary: &Vocabulary) -> Json {
         let one = schema::pattern("^(leader|followers|learners|n[1-9][0-9]?)$");
-        json!({ "anyOf": [one, Vec::<NodeId>::schema(vocabulary), NamedNodes::schema(vocabulary)] })
+        json!({ "anyOf": [
+            one,
+            Vec::<NodeId>::schema(vocabulary),
+            NamedNodes::schema(vocabulary),
+            GroupRole::schema(vocabulary),
+        ] })
     }
 }

@@ -83,6 +83,11 @@ impl Never {
         end.or(self.arguments.after).unwrap_or_default()
     }
 
+    /// Returns whether the item has a period of its own.
+    pub(super) fn has_period(&self) -> bool {
+        self.arguments.after.is_some() || self.arguments.within.is_some()
+    }
+
     pub(super) fn at_all(event: Event) -> Never {
         let arguments = NeverArguments {
             selector: Selector::of(event),

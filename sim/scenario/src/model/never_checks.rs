@@ -21,16 +21,21 @@ pub(super) fn check(d: &mut Decoder, document: &Document, tree: &Node, end: Opti
     }
     let items = &document.never.0;
     let place_of = |key: &str| tree.get(key).unwrap_or(tree).place;
-    if items.is_empty() && document.expect.checker() == Some(CHECKER) {
+    let has_assertions = document.steps.as_ref().is_some_and(|steps| steps.asserts());
+    if items.is_empty() && !has_assertions && document.expect.checker() == Some(CHECKER) {
         let text = "the checker `never` is expected to fail, but no event is forbidden";
         let error = Diagnostic::new(place_of("expect"), text);
         d.mistakes.push(error.help("list the event under `never`"));
     }
     if let Some(checkers) = &document.checkers
-        && !items.is_empty()
+        && (has_assertions || !items.is_empty())
         && checkers.0.iter().all(|name| name.0 != CHECKER)
     {
-        let text = "`never` has no effect, because `checkers` leaves out its checker";
+        let text = if items.is_empty() {
+            "the steps assert nothing, because `checkers` leaves out their checker"
+        } else {
+            "`never` has no effect, because `checkers` leaves out its checker"
+        };
         let error = Diagnostic::new(place_of("checkers"), text);
         d.mistakes.push(error.help("add `never` to `checkers`"));
     }

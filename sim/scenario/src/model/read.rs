@@ -361,7 +361,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node, check_swarm: Swarm
     // Reachability depends on the system, so it cannot be checked if the system is unknown.
     if d.scope.service.is_some() {
         check_reachability(d, &scenario, swarm_place, &sometimes_places, &fault_places);
-        check_never(d, &scenario, &never_places);
+        check_never(d, &scenario, &never_places, &step_places);
         steps::check(d, &scenario, &step_places, &fault_places);
         super::requirements::check(d, &scenario, tree);
         if let Some(place) = swarm_place {

@@ -328,7 +328,7 @@ impl Spec {
             ("quorum-writes", self.quorum_writes.is_some()),
             ("available", self.available.is_some()),
             ("prompt", self.latency_bound.is_some()),
-            ("never", !self.never.is_empty()),
+            ("never", !self.never.is_empty() || self.has_assertions()),
         ];
         let stated = stated.into_iter().filter(|(_, is_stated)| *is_stated);
         let named = self.checkers.iter().map(String::as_str);

@@ -27,7 +27,7 @@ arguments! {
         path: Option<PathPattern> = None,
         /// for a call: whether the node must be recovering from a restart, or not
         during: Option<Period> = None,
-        /// the nodes whose events, calls or messages count
+        /// the nodes whose events, acknowledgements, calls or messages count
         on: Option<Callers> = None,
         /// for a send or `sent`: the nodes that may receive it
         to: Option<Callers> = None,
@@ -110,7 +110,9 @@ impl Selector {
         }
         match (self.event.0, self.on) {
             (event, None) => Some(event),
-            (event, Some(on)) if event.subject() == Some(EventSubject::Node) => {
+            (event, Some(on))
+                if event.subject() == Some(EventSubject::Node) || event.is_acknowledgement() =>
+            {
                 Some(NodeEvent { event, on }.into_event())
             }
             (event, Some(_)) => {

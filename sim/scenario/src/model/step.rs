@@ -1,8 +1,9 @@
 //! A step, and the groups and choices in which steps are nested.
 
+use super::never::Never;
 use crate::values::Span;
 use squall_history::{Event, EventKind, EventSubject};
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 /// The trigger of a step's fault. No run records it.
 pub(crate) const STEP_DUE: Event = Event::custom(&EventKind {
@@ -30,14 +31,89 @@ pub struct Step {
     pub id: String,
     /// The event that the step waits for, and the number of its occurrences.
     pub wait: Option<StepWait>,
+    /// Whether a wait that times out is a violation.
+    pub is_required: bool,
     /// The longest wait, unless that is `liveness.within`.
     pub timeout: Option<Duration>,
     /// The delay after the wait. A plan has one value.
     pub after: Span,
-    /// The ids of the faults that the step ends, before its own fires.
+    /// The ids of the faults and the prohibitions that the step ends, before its own fault fires.
     pub ends: Vec<String>,
     /// The name that a step without a fault gives to the subject of its event.
     pub bind: Option<String>,
+    /// The events that are forbidden from when the step has fired until a later one ends it.
+    pub never: Vec<Never>,
+}
+
+impl Step {
+    /// Returns a step that does nothing.
+    pub(crate) fn new(id: String) -> Step {
+        Step {
+            id,
+            wait: None,
+            is_required: false,
+            timeout: None,
+            after: Span::fixed(Duration::ZERO),
+            ends: vec![],
+            bind: None,
+            never: vec![],
+        }
+    }
+
+    /// Returns whether the step requires or forbids an event.
+    pub fn asserts(&self) -> bool {
+        self.is_required || !self.never.is_empty()
+    }
+
+    /// Returns the events that the step forbids.
+    pub fn forbidden(&self) -> impl Iterator<Item = Event> {
+        self.never.iter().map(|never| never.limit().event)
+    }
+
+    /// Returns whether the next step begins at once.
+    pub(crate) fn is_instant(&self) -> bool {
+        self.wait.is_none() && self.after.max.is_zero()
+    }
+
+    /// Returns the id of a planned step without the number of its round.
+    pub(crate) fn name(&self) -> &str {
+        match self.id.rsplit_once('-') {
+            Some((name, round)) if round.parse::<u32>().is_ok() => name,
+            _ => &self.id,
+        }
+    }
+}
+
+/// Returns those of the planned `steps` that satisfy `is_kept`.
+///
+/// What a removed step ends passes to the next one that takes its place: one that has its name, or
+/// that ends its fault. The rounds that remain thus still end each other's faults.
+pub(crate) fn excerpt(steps: &[&Step], is_kept: impl Fn(&Step) -> bool) -> Vec<Step> {
+    let mut kept = Vec::new();
+    let mut removed = Vec::<Step>::new();
+    for step in steps {
+        let is_replaced =
+            |other: &mut Step| other.name() == step.name() || step.ends.contains(&other.id);
+        let inherited = removed
+            .extract_if(.., is_replaced)
+            .flat_map(|other| other.ends);
+        let ends = inherited.chain(step.ends.iter().cloned()).collect();
+        let step = Step {
+            ends,
+            ..Step::clone(step)
+        };
+        if is_kept(&step) {
+            kept.push(step);
+        } else if !step.ends.is_empty() {
+            removed.push(step);
+        }
+    }
+    let gone = steps.iter().filter(|step| !is_kept(step));
+    let gone = BTreeSet::from_iter(gone.map(|step| &step.id));
+    for step in &mut kept {
+        step.ends.retain(|id| !gone.contains(id));
+    }
+    kept
 }
 
 /// An item of `steps`. A plan has only single ones.

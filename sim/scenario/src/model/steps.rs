@@ -6,6 +6,7 @@
 
 mod checks;
 mod fit;
+mod premise;
 mod syntax;
 #[cfg(test)]
 mod tests;
@@ -15,7 +16,7 @@ pub(super) use syntax::{WrittenFaults, WrittenSteps, assemble, to_written};
 
 use super::{
     spec::Spec,
-    step::{Item, Step, map, singles},
+    step::{Item, Step, excerpt, map, singles},
     when::When,
     written_plan::WrittenPlan,
 };
@@ -65,9 +66,23 @@ impl Spec {
 
     /// Returns those events, and the ones in `sometimes` and `never`.
     pub fn named_events(&self) -> impl Iterator<Item = Event> {
-        let forbidden = self.never.iter().map(|never| never.limit().event);
-        let listed = self.sometimes.iter().copied().chain(forbidden);
+        let listed = self
+            .sometimes
+            .iter()
+            .copied()
+            .chain(self.forbidden_events());
         self.awaited_events().chain(listed)
+    }
+
+    /// Returns the events under `never`, in its section or in a step.
+    pub fn forbidden_events(&self) -> impl Iterator<Item = Event> {
+        let of_section = self.never.iter().map(|never| never.limit().event);
+        of_section.chain(self.steps().into_iter().flat_map(Step::forbidden))
+    }
+
+    /// Returns whether a step requires or forbids an event.
+    pub fn has_assertions(&self) -> bool {
+        self.steps().into_iter().any(Step::asserts)
     }
 
     /// Returns the ids of the steps that wait for an event, and have no fault.
@@ -108,17 +123,9 @@ impl Spec {
             .map(|number| format!("start-{number}"))
             .find(|candidate| !is_taken(candidate));
         if let Some(id) = id.filter(|_| !self.steps.is_empty()) {
-            let wait = None;
-            let timeout = None;
-            let after = Span::fixed(by);
-            let ends = vec![];
             let step = Step {
-                id,
-                wait,
-                timeout,
-                after,
-                ends,
-                bind: None,
+                after: Span::fixed(by),
+                ..Step::new(id)
             };
             self.steps.insert(0, Item::Single(step));
         }
@@ -136,9 +143,22 @@ impl Spec {
         self.steps.iter().all(is_planned)
     }
 
+    /// Returns the ids of the faults, and of the steps that forbid events.
+    fn endable_ids(&self) -> BTreeSet<String> {
+        let of_faults = self.faults.iter().flat_map(|scheduled| &scheduled.id);
+        let forbidding = self
+            .steps()
+            .into_iter()
+            .filter(|step| !step.never.is_empty());
+        of_faults
+            .chain(forbidding.map(|step| &step.id))
+            .cloned()
+            .collect()
+    }
+
     /// Removes the steps and the ids in `end` that edits have left without any effect.
     pub(crate) fn tidy_steps(&mut self) {
-        let ids = BTreeSet::from_iter(self.faults.iter().flat_map(|scheduled| &scheduled.id));
+        let ids = self.endable_ids();
         // Without any step, the run would no longer end with the last.
         let mut left = self.steps.len();
         self.steps.retain_mut(|item| {
@@ -146,8 +166,8 @@ impl Spec {
                 return true;
             };
             step.ends.retain(|id| ids.contains(id));
-            let waits = step.wait.is_some() || !step.after.max.is_zero();
-            let is_kept = waits || !step.ends.is_empty() || ids.contains(&step.id) || left == 1;
+            let is_kept =
+                !step.is_instant() || !step.ends.is_empty() || ids.contains(&step.id) || left == 1;
             left -= usize::from(!is_kept);
             is_kept
         });
@@ -155,13 +175,19 @@ impl Spec {
 }
 
 impl WrittenPlan {
-    /// Keeps only these steps of a plan, and their faults.
-    pub(crate) fn with_steps(mut self, steps: Vec<Item<Step>>) -> WrittenPlan {
-        let kept = BTreeSet::from_iter(singles(&steps).into_iter().map(|step| &step.id));
+    /// Keeps only the [`excerpt`] of a plan's steps that satisfy `is_kept`, and their faults.
+    pub(crate) fn with_steps(self, is_kept: impl Fn(&Step) -> bool) -> WrittenPlan {
+        let steps = excerpt(&self.steps(), is_kept);
+        self.with_step_list(steps)
+    }
+
+    /// Replaces the steps of a plan, and removes the faults of those that are gone.
+    pub(crate) fn with_step_list(mut self, steps: Vec<Step>) -> WrittenPlan {
+        let kept = BTreeSet::from_iter(steps.iter().map(|step| &step.id));
         (self.faults).retain(|scheduled| {
             !scheduled.when.is_step() || scheduled.id.iter().any(|id| kept.contains(id))
         });
-        self.steps = steps;
+        self.steps = steps.into_iter().map(Item::Single).collect();
         self
     }
 }

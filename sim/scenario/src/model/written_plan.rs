@@ -18,6 +18,8 @@ pub struct WrittenPlan {
     pub world_seed: u64,
     /// The changes to power losses with which an experiment tests a cause.
     pub(crate) what_if: WhatIf,
+    /// The plan of which this is an edit, if the steps of that have assertions.
+    pub(crate) original: Option<Arc<Spec>>,
 }
 
 impl WrittenPlan {
@@ -27,6 +29,7 @@ impl WrittenPlan {
             spec: file.spec,
             world_seed,
             what_if: file.what_if,
+            original: None,
         }
     }
 

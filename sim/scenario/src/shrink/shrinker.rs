@@ -329,8 +329,9 @@ impl<'o> Shrinker<'o> {
     }
 
     pub(super) fn drop_faults(&mut self) {
-        self.minimize(self.best.steps.clone(), |best, steps| {
-            without_orphans(best.clone().with_steps(steps))
+        let ids = self.best.steps().into_iter().map(|step| step.id.clone());
+        self.minimize(ids.collect(), |best, ids| {
+            without_orphans(best.clone().with_steps(|step| ids.contains(&step.id)))
         });
         let faults = self.best.faults.clone();
         self.minimize(faults, |best, faults| {

@@ -127,6 +127,10 @@ impl Shrinker<'_> {
 
     /// Tries the default of each parameter that a search may have drawn.
     fn reset_params(&mut self) {
+        // An assertion may hold only with the values for which it was written.
+        if self.best.has_assertions() {
+            return;
+        }
         let varied = self.best.varied_params();
         for name in Vec::from_iter(varied.iter().map(|[name, ..]| name.to_string())) {
             let mut candidate: WrittenPlan = (*self.best).clone();

@@ -1,11 +1,13 @@
 //! Targets: the nodes and clients that a fault applies to.
 
+mod group;
 mod parties;
 mod process;
 mod resolve;
 mod role;
 mod syntax;
 
+pub(crate) use group::names_group_role;
 pub use process::{LinuxSignal, ProcessScope, ProcessTarget};
 pub(crate) use process::{ProcessPattern, ProcessSignal};
 pub use resolve::{PlannedTarget, Target};

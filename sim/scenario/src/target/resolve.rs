@@ -4,7 +4,7 @@
 use super::role::RoleTarget;
 use crate::effect::{ClusterView, Party, RunSize};
 use squall_collections::DynSort;
-use squall_history::{ClientId, NodeId, SeededStream};
+use squall_history::{ClientId, GroupRole, NodeId, ReplicaGroup, SeededStream};
 
 /// The target of a fault as written in a scenario. It may be a random choice.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,6 +44,8 @@ pub enum PlannedTarget {
     /// The follower at this position when the followers are sorted by node id. Positions start at
     /// 1, and wrap around after the last follower.
     Follower(u32),
+    /// The current leader or followers of one replica group.
+    InGroup(GroupRole),
     /// The node or client that the fault's triggering event (`when`) is about.
     Subject,
     /// The client holding an exclusive resource, such as a lock. The field is the keyword that the
@@ -111,6 +113,7 @@ impl Target {
                 PlannedTarget::Leader
                 | PlannedTarget::Followers
                 | PlannedTarget::Follower(_)
+                | PlannedTarget::InGroup(_)
                 | PlannedTarget::Bound(_)
                 | PlannedTarget::Subject,
             ) => false,
@@ -171,7 +174,11 @@ impl Target {
             Target::Minority => 3,
             Target::Role(role) => role.min_nodes(),
             Target::OneFollower
-            | Target::Chosen(PlannedTarget::Followers | PlannedTarget::Follower(_)) => 2,
+            | Target::Chosen(
+                PlannedTarget::Followers
+                | PlannedTarget::Follower(_)
+                | PlannedTarget::InGroup(GroupRole::Followers(_)),
+            ) => 2,
             Target::Some(n) => *n,
             Target::One
             | Target::All
@@ -181,6 +188,7 @@ impl Target {
             | Target::SomeClients(_) => 1,
             Target::Chosen(
                 PlannedTarget::Leader
+                | PlannedTarget::InGroup(GroupRole::Leader(_))
                 | PlannedTarget::Subject
                 | PlannedTarget::Holder(_)
                 | PlannedTarget::Bound(_)
@@ -196,6 +204,14 @@ impl Target {
             self,
             Target::OneFollower | Target::Chosen(Leader | Followers | Follower(_))
         )
+    }
+
+    /// Returns the replica group whose leader the target depends on, if it names one.
+    pub fn group(&self) -> Option<ReplicaGroup> {
+        match self {
+            Target::Chosen(PlannedTarget::InGroup(role)) => Some(role.group()),
+            _ => None,
+        }
     }
 
     /// Returns the nodes and clients that the target names explicitly.
@@ -244,6 +260,12 @@ impl PlannedTarget {
                 .filter(|party| !matches!(party, Party::Node(id) if !view.nodes.contains(id)))
                 .collect(),
             PlannedTarget::Leader => view.leader.map(Party::Node).into_iter().collect(),
+            PlannedTarget::InGroup(role) => {
+                let leader = view.group_leaders.get(&role.group()).copied();
+                let nodes = view.nodes.iter().copied();
+                let selected = nodes.filter(|node| role.includes(*node, leader));
+                selected.map(Party::Node).collect()
+            }
             PlannedTarget::Subject => view.subject.into_iter().collect(),
             PlannedTarget::Holder(_) => view.holder.map(Party::Client).into_iter().collect(),
             PlannedTarget::Bound(name) => view.bound.get(name).cloned().unwrap_or_default(),

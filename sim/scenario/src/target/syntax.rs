@@ -1,6 +1,7 @@
 //! The syntax of a target: a keyword, a host name, a list of host names, or a mapping.
 
 use super::{
+    group::names_group_role,
     parties::{HOST, parties, party},
     resolve::{PlannedTarget, Target},
     role::RoleTarget,
@@ -15,6 +16,7 @@ use crate::{
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
+use squall_history::GroupRole;
 
 /// Each form of target with its description, for `squall list` and the reference manual.
 pub const TARGET_WORDS: &[(&str, &str)] = &[
@@ -35,6 +37,18 @@ pub const TARGET_WORDS: &[(&str, &str)] = &[
         "all nodes except the leader at the time that the fault fires",
     ),
     ("one-follower", "one random follower"),
+    (
+        "leader_of: 1",
+        "the leader of this replica group at the time that the fault fires",
+    ),
+    (
+        "leader_of: { key: kv/1 }",
+        "the owner of this key: the leader of the replica group that serves it",
+    ),
+    (
+        "followers_of: 1",
+        "all nodes except the leader of this replica group, which a key may also select",
+    ),
     (
         "subject",
         "the node or client that the `when` event is about",
@@ -199,11 +213,15 @@ impl Value for Target {
             Kind::Map(_) if node.get("role").is_some() => {
                 RoleTarget::read(decoder, node).map(Target::Role)
             }
+            Kind::Map(_) if names_group_role(node) => GroupRole::read(decoder, node)
+                .map(|role| Target::Chosen(PlannedTarget::InGroup(role))),
             Kind::Map(_) => {
                 let mut fields = decoder.fields(node, "a target")?;
                 fields.alias(decoder, NODE_COUNT);
-                let (key, value) =
-                    fields.one_of(decoder, &["fixed", "follower", "clients", "as"])?;
+                let (key, value) = fields.one_of(
+                    decoder,
+                    &["fixed", "follower", "clients", "as", "leader_of"],
+                )?;
                 if key == "as" {
                     let name = decoder
                         .text(value, "a name defined by another fault's `as` key")
@@ -227,6 +245,7 @@ impl Value for Target {
         let word = |w: &str| Yaml::from(w);
         match self {
             Target::Role(role) => role.write(),
+            Target::Chosen(PlannedTarget::InGroup(role)) => role.write(),
             Target::Some(n) => single_entry(NODE_COUNT.standard, (*n).into()),
             Target::Chosen(PlannedTarget::Follower(n)) => single_entry("follower", (*n).into()),
             Target::SomeClients(n) => single_entry("clients", (*n).into()),
@@ -271,6 +290,7 @@ impl Value for Target {
         any.push(Vec::<Party>::schema(vocabulary));
         any.extend(counted);
         any.push(RoleTarget::schema());
+        any.push(GroupRole::schema(vocabulary));
         any.push(schema::closed(bound.into_iter().collect(), &["as"]));
         json!({ "anyOf": any })
     }

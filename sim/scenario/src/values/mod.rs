@@ -2,6 +2,7 @@
 
 mod bytes;
 mod clock;
+mod interned;
 mod list;
 pub(crate) mod methods;
 mod number;
@@ -14,6 +15,7 @@ mod time;
 pub use bytes::ByteRange;
 pub(crate) use bytes::{ByteRate, Bytes};
 pub(crate) use clock::{Range, RateError, Shift};
+pub(crate) use interned::interned;
 pub use list::List;
 pub(crate) use list::{Set, UniqueList};
 pub use number::{Number, Seed};

@@ -94,6 +94,26 @@ const CASES: &[Case] = &[
         "sometimes: [{ event: leader-changed, on: { as: a } }]",
     ),
     InSchema("expect: valid", "steps: 3\nexpect: valid"),
+    InSchema(
+        "expect: valid",
+        "steps: [expect: leader-elected, assert: leader-elected, forbid: leader-changed]\nexpect: valid",
+    ),
+    BeyondSchema(
+        "expect: valid",
+        "steps: [{ when: leader-elected, require: leader-changed }, never: { event: leader-changed, after: 1s }]\nexpect: valid",
+    ),
+    BeyondSchema(
+        "expect: valid",
+        "steps: [require: send-acknowledged, never: [shard-moved]]\nexpect: valid",
+    ),
+    InSchema(
+        "expect: valid",
+        "steps: [kill: { target: { owner: k } }, kill: { target: { leader_of: k } }, kill: { target: { leader_of: {} } }]\nexpect: valid",
+    ),
+    BeyondSchema(
+        "expect: valid",
+        "steps: [kill: { target: { leader_of: 1 } }, when: { event: log-purged, on: { followers_of: 2 } }]\nexpect: valid",
+    ),
     BeyondSchema(
         "sometimes: [leader-changed]",
         "sometimes: [steps-completed]",
@@ -162,7 +182,7 @@ const CASES: &[Case] = &[
     ),
     BeyondSchema(
         "expect: valid",
-        "steps: [when: { event: write-acknowledged, on: n1 }]\nexpect: valid",
+        "steps: [when: { event: outcome-unknown, on: n1 }]\nexpect: valid",
     ),
     BeyondSchema(
         "expect: valid",

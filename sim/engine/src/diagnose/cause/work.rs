@@ -24,7 +24,7 @@ const FRUITLESS_WORK_MAX: u64 = 40_000;
 pub(crate) fn may_vary(plan: &Plan, target: Option<&Target>) -> bool {
     match target {
         Some(target) => !["available", "never"].contains(&&*target.violation.checker),
-        None => plan.available.is_none() && plan.never.is_empty(),
+        None => plan.available.is_none() && plan.never.is_empty() && !plan.has_assertions(),
     }
 }
 

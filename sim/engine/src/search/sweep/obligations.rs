@@ -6,6 +6,7 @@ use squall_history::{
     calls::parse_trigger,
     claims::{CUTS, FAULTS, UNSEEN_RESTARTS_UNTESTED},
 };
+use squall_judge::NEVER;
 use squall_report::{RunResult, RunStatus, UNNOTICED};
 use squall_scenario::{
     Evidence, Plan, PlanIndex, PlannedStart, Requirement, SPARED, Scenario, Step,
@@ -197,7 +198,12 @@ fn why_ineffective(change: &EffectChange, result: EffectResult) -> Option<String
 /// Checks are not decided here, because they settle their own claims.
 fn shortfall(requirement: &Requirement, review: &Review<'_>, result: &RunResult) -> Option<String> {
     let ids = review.index.occurrences_of(&requirement.name);
+    let mut steps = ids.iter().filter_map(|id| review.steps.get(id));
+    let is_unchecked = steps.any(|(_, step)| step.asserts()) && !result.has_tested(NEVER);
     match &requirement.evidence {
+        Evidence::Fault { .. } | Evidence::Step if is_unchecked => {
+            Some("no run has checked all assertions of its steps".to_string())
+        }
         Evidence::Fault {
             is_unseen: true, ..
         } if result.events.contains_key(UNSEEN_RESTARTS_UNTESTED) => {

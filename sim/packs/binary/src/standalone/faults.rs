@@ -80,6 +80,7 @@ fn disk_change(plan: &Plan, node: NodeId, how: &str) -> Option<DiskChange> {
         leader: Some(node),
         subject: Some(Party::Node(node)),
         holder: None,
+        group_leaders: Default::default(),
         bound: names.map(|it| (it, vec![Party::Node(node)])).collect(),
     };
     let mut effects = plan

@@ -30,9 +30,8 @@ impl Listeners {
             .steps()
             .into_iter()
             .filter_map(|step| Some(step.wait?.event));
-        let forbidden = plan.never.iter().map(|it| it.limit().event);
         let all = waits
-            .chain(forbidden)
+            .chain(plan.forbidden_events())
             .chain(plan.sometimes.iter().chain(&endings).copied());
         let group = |event| Some((event, Group::new(CallFilter::of(event)?, vec![])));
         Listeners {

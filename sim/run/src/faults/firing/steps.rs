@@ -5,13 +5,14 @@
 //! ```
 //!
 //! A step that times out still ends faults, because those may be the reason. Its own does not fire.
+//! `require` is a wait too, and `never` begins once the step's own fault has fired.
 
-use super::Faults;
+use super::{Faults, assertions::LAST_STEP_MARGIN};
 use crate::{context::RunContext, faults::agenda::Action};
 use squall_effect::Party;
 use squall_history::{
-    EffectChange, EffectResult, EntryKind, Event, FaultRef, NodeId, Notice, Observation, SimTime,
-    calls::trigger_observation,
+    EffectChange, EffectResult, EntryKind, Event, FaultRef, NodeId, Notice, Observation, OpId,
+    SimTime, calls::trigger_observation,
 };
 use squall_scenario::{
     PlannedFault, PlannedStart, Step, StepWait, WAIT_KIND, faults::Family, format_duration,
@@ -32,8 +33,8 @@ enum Stage {
     Waiting(SimTime, u32),
     Delayed,
     Due,
-    /// The fault of the previous step is on the agenda.
-    Queued,
+    /// The fault of the previous step is on the agenda, since the history had this length.
+    Queued(usize),
     /// The last step has fired at the first time, and the faults end by the second.
     Ending(SimTime, SimTime),
     Finished,
@@ -115,9 +116,11 @@ impl Faults<'_> {
     /// Handles [`Action::ContinueStep`].
     pub(super) fn continue_step(&mut self) {
         self.steps.stage = match self.steps.stage {
-            Stage::Waiting(..) => {
+            Stage::Waiting(since, seen) => {
                 let step = self.steps.all[self.steps.current];
                 self.record_missed_step(String::new());
+                let meanwhile = describe_since(&self.interpreter.context, since);
+                self.assertions.time_out(step, since, seen, meanwhile);
                 self.steps.has_timed_out = true;
                 self.calls.hold_at(None);
                 self.end_running(|it| step.ends.contains(&it.fault.id));
@@ -125,7 +128,10 @@ impl Faults<'_> {
                 Stage::Ready
             }
             Stage::Delayed => Stage::Due,
-            Stage::Queued => Stage::Ready,
+            Stage::Queued(start) => {
+                self.follow_fault(self.steps.all[self.steps.current - 1], start);
+                Stage::Ready
+            }
             Stage::Ready | Stage::Due | Stage::Ending(..) | Stage::Finished => {
                 unreachable!("no step has an action")
             }
@@ -133,13 +139,44 @@ impl Faults<'_> {
         self.run_steps();
     }
 
-    /// Passes an event to the current step.
-    pub(super) fn count_for_step(&mut self, event: Event, subject: Option<Party>) {
+    /// Passes an event to the current step. `op` is the operation whose success it is.
+    pub(super) fn count_for_step(
+        &mut self,
+        event: Event,
+        subject: Option<Party>,
+        op: Option<OpId>,
+    ) {
         if let (true, Some(Party::Node(node))) = (event == Event::LeaderElected, subject) {
             self.steps.new_leader = Some(node);
         }
-        self.count_occurrence(event, subject);
+        if self.is_admissible(event, op) {
+            self.count_occurrence(event, subject);
+        }
         self.run_steps();
+    }
+
+    /// Returns false if the current step requires `event`, but this occurrence cannot meet that.
+    fn is_admissible(&self, event: Event, op: Option<OpId>) -> bool {
+        let context = &self.interpreter.context;
+        let Stage::Waiting(since, _) = self.steps.stage else {
+            return true;
+        };
+        let step = self.steps.all[self.steps.current];
+        if !step.is_required {
+            return true;
+        }
+        // A suspension delays the timeout, but is no excuse unless it has frozen the clients.
+        let timeout = step.timeout.unwrap_or(context.plan.liveness.within);
+        if context.now() > since + timeout && self.unseen.is_none() {
+            return false;
+        }
+        // The response to an earlier operation may have been on its way already.
+        op.filter(|_| event.is_acknowledgement()).is_none_or(|succeeded| {
+            context.recorder.inspect(|history| {
+                let mut recent = history.iter().rev().take_while(|entry| entry.t >= since);
+                recent.any(|entry| matches!(entry.what, EntryKind::Invoke { op, .. } if op == succeeded))
+            })
+        })
     }
 
     /// Records the step in which the faults have ended, if any.
@@ -157,9 +194,25 @@ impl Faults<'_> {
             let step = step.id.clone();
             (self.interpreter.context).record(Notice::Unfinished { step }.into());
         }
+        self.abandon_assertions();
         self.agenda.cancel(|it| matches!(it, Action::ContinueStep));
         self.calls.hold_at(None);
         self.steps.stage = Stage::Finished;
+    }
+
+    /// Ends the prohibitions that last as long as the faults, and leaves the other assertions untested.
+    fn abandon_assertions(&mut self) {
+        self.assertions.allow(|id| !self.steps.may_end(id));
+        let (stage, current) = (self.steps.stage, self.steps.current);
+        self.assertions
+            .void("the faults ended first. Lengthen `duration`".to_string());
+        let first = current - usize::from(matches!(stage, Stage::Queued(_)));
+        for (index, step) in self.steps.all.iter().enumerate().skip(first) {
+            let has_waited = index < current || (index == current && stage == Stage::Delayed);
+            if !has_waited || !step.never.is_empty() {
+                self.assertions.skip(step);
+            }
+        }
     }
 
     fn begin_step(&mut self, step: &Step) {
@@ -203,6 +256,7 @@ impl Faults<'_> {
         (self.interpreter.context).record(EntryKind::Node { node, saw });
         self.agenda.cancel(|it| matches!(it, Action::ContinueStep));
         self.calls.hold_at(None);
+        self.assertions.meet(step, event);
         self.steps.subject = subject;
         if let Some(name) = &step.bind {
             let hosts = self.announce_name(name, Vec::from_iter(subject));
@@ -226,21 +280,47 @@ impl Faults<'_> {
 
     fn perform_step(&mut self, step: &Step) {
         let was_disturbed = self.is_disturbed();
+        self.assertions.allow(|id| step.ends.contains(id));
         self.end_running(|it| step.ends.contains(&it.fault.id));
         (self.steps.stage, self.steps.current) = (Stage::Ready, self.steps.current + 1);
         let Some(fault) = self.steps.faults.get(&*step.id).copied() else {
-            return;
+            return self.assertions.forbid(step);
         };
         // The earlier winner may be the node that this fault removes.
         (self.steps.new_leader).take_if(|_| fault.fault.info().family != Family::Load);
         let (subject, now) = (self.steps.subject, self.interpreter.context.now());
+        let start = self.interpreter.context.recorder.inspect(<[_]>::len);
         if !self.gate.objects(fault, was_disturbed) {
-            return self.fire(fault, subject);
+            self.fire(fault, subject);
+            return self.follow_fault(step, start);
         }
         self.agenda
             .schedule(now, Action::Fire(fault.clone(), subject));
         self.agenda.schedule(now, Action::ContinueStep);
-        self.steps.stage = Stage::Queued;
+        self.steps.stage = Stage::Queued(start);
+    }
+
+    /// Completes a step whose fault has fired since the history had the length `start`.
+    fn follow_fault(&mut self, step: &Step, start: usize) {
+        let context = &self.interpreter.context;
+        let results = context.recorder.inspect(|history| {
+            let own = history[start..]
+                .iter()
+                .filter_map(|entry| match &entry.what {
+                    EntryKind::Effect(effect) if effect.fault.id == step.id => Some(effect.result),
+                    _ => None,
+                });
+            Vec::from_iter(own)
+        });
+        let is_void =
+            |result: &EffectResult| matches!(result, EffectResult::NoTarget | EffectResult::Spared);
+        let has_missed = !results.is_empty() && results.iter().all(is_void);
+        if has_missed || context.trial().skips_faults_at(context.now()) {
+            let id = &step.id;
+            self.assertions
+                .void(format!("the fault `{id}` had no effect. Check its target"));
+        }
+        self.assertions.forbid(step);
     }
 
     fn finish_steps(&mut self) {
@@ -273,8 +353,7 @@ impl Faults<'_> {
         let waiting = self.running.iter().filter(|it| it.until.is_some());
         let ends = waiting.map(|it| it.planned_end.min(longest_wait));
         let last = ends.chain(self.agenda.last_before(limit)).max();
-        // Whatever is due then, or was sent by the last step, must still start.
-        let end = last.unwrap_or(since).max(context.now()) + Duration::from_millis(1);
+        let end = last.unwrap_or(since).max(context.now()) + LAST_STEP_MARGIN;
         context.extend_faults(end.min(limit).max(context.now()).since(context.now()));
     }
 

@@ -68,10 +68,18 @@ pub(in crate::model) fn check(
         report(place, text, "to act after the steps, add another step");
     }
     let mut awaited = Vec::new();
+    let mut required = Vec::new();
+    let forbidding = steps.iter().filter(|step| !step.never.is_empty());
+    let forbidding = BTreeSet::from_iter(forbidding.map(|step| &*step.id));
     let mut earlier_ids = BTreeSet::new();
     let mut has_subject = false;
     for (step, place) in steps.iter().zip(places) {
-        awaited.extend(step.wait.map(|wait| (wait.event, place)));
+        let waits = if step.is_required {
+            &mut required
+        } else {
+            &mut awaited
+        };
+        waits.extend(step.wait.map(|wait| (wait.event, place)));
         let own = fault_of(&step.id).filter(|scheduled| scheduled.when.is_step());
         let is_repeated = !earlier_ids.insert(&step.id);
         // Two faults with one id are reported elsewhere.
@@ -90,7 +98,11 @@ pub(in crate::model) fn check(
             let text = "`subject` needs a `when` whose event is about a node or a client".into();
             report(place, text, "add one to this step, or to an earlier one");
         }
-        for id in &step.ends {
+        for id in step
+            .ends
+            .iter()
+            .filter(|id| !forbidding.contains(id.as_str()))
+        {
             match fault_of(id).map(|scheduled| why_endless(&*scheduled.fault)) {
                 Some(None) => {}
                 Some(Some(Obstacle { reason, help })) => {
@@ -101,9 +113,13 @@ pub(in crate::model) fn check(
                         scenario
                             .faults
                             .iter()
-                            .flat_map(|scheduled| scheduled.id.as_deref()),
+                            .flat_map(|scheduled| scheduled.id.as_deref())
+                            .chain(forbidding.iter().copied()),
                     );
-                    let help = format!("`end` takes the `id` of a fault: {}", suggest(id, &ids));
+                    let help = format!(
+                        "`end` takes the `id` of a fault, or of a step with `never`: {}",
+                        suggest(id, &ids)
+                    );
                     report(place, format!("no fault has the id `{id}`"), &help);
                 }
             }
@@ -114,8 +130,15 @@ pub(in crate::model) fn check(
         awaited.extend(ending.map(|event| (event, place)));
     }
     let why_never = scenario.why_never();
-    for (event, place) in awaited {
-        if let Some(reason) = why_never(event) {
+    let why_uncheckable = scenario.why_uncheckable();
+    let awaited = awaited
+        .into_iter()
+        .map(|(event, place)| (event, place, why_never(event)));
+    let required = required
+        .into_iter()
+        .map(|(event, place)| (event, place, why_uncheckable(event)));
+    for (event, place, reason) in awaited.chain(required) {
+        if let Some(reason) = reason {
             let text = format!("`{}` can never happen here: {reason}", event.name());
             report(place, text, "wait for another event, or add its cause");
         }

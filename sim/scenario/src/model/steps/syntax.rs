@@ -8,6 +8,7 @@ use crate::{
         guesses::entry_of,
         limits::{DURATION_MAX, FAULTS_MAX},
         names::{Located, Name},
+        never::Never,
         schedule::{ID_MAX, ScheduledFault, read_kind},
         selector::Selected,
         spec::Spec,
@@ -90,6 +91,9 @@ fn reject_schedule(d: &mut Decoder, fields: &mut Fields<'_>) {
         ("repeat", "write `{ repeat: 5, steps: [...] }`"),
         ("wait", "write `when: EVENT`, or `after: 1s`"),
         ("await", "write `when: EVENT`"),
+        ("expect", "write `require: EVENT`, or `never: EVENT`"),
+        ("assert", "write `require: EVENT`, or `never: EVENT`"),
+        ("forbid", "write `never: EVENT`"),
         ("sleep", "write `after: 1s`"),
         ("heal", "give the fault an `id`, and write `end: ID`"),
     ] {
@@ -101,6 +105,30 @@ fn reject_schedule(d: &mut Decoder, fields: &mut Fields<'_>) {
     }
 }
 
+/// Decodes the `never` of a step, which is one item or a list.
+fn read_never(d: &mut Decoder, node: &Node) -> Option<Vec<Never>> {
+    let all = match node.kind {
+        Kind::List(_) => List::<Never>::read(d, node)?.0,
+        Kind::Scalar(_) | Kind::Map(_) => vec![Never::read(d, node)?],
+    };
+    if all.iter().any(Never::has_period) {
+        let error = Diagnostic::new(
+            node.place,
+            "the `never` of a step has no `after` or `within`",
+        );
+        return d.error(error.help("give the step an `id`, and write `end: ID` in a later one"));
+    }
+    Some(all)
+}
+
+/// Writes a single item without the brackets of a list.
+fn one_or_list(mut items: Vec<Yaml>) -> Option<Yaml> {
+    match items.len() {
+        0 | 1 => items.pop(),
+        _ => Some(items.into()),
+    }
+}
+
 fn read_step(d: &mut Decoder, node: &Node) -> Option<WrittenStep> {
     let node = &open_ended(node);
     let errors = d.mistakes.len();
@@ -108,7 +136,9 @@ fn read_step(d: &mut Decoder, node: &Node) -> Option<WrittenStep> {
     reject_schedule(d, &mut fields);
     let id = optional::<Name>(d, &mut fields, "id");
     let when = fields.optional("when");
-    let trigger = when.map_or(Some(None), |when| {
+    let require = fields.optional("require");
+    let never = (fields.optional("never")).map_or(Some(vec![]), |never| read_never(d, never));
+    let trigger = when.or(require).map_or(Some(None), |when| {
         EventTrigger::read_trigger(d, when).map(Some)
     });
     let timeout = optional::<Duration>(d, &mut fields, "timeout");
@@ -130,13 +160,19 @@ fn read_step(d: &mut Decoder, node: &Node) -> Option<WrittenStep> {
     let timeout = timeout?;
     let after = after?;
     let ends = ends?;
+    let never = never?;
     let id = written_id.map_or(String::new(), |name| name.0);
     let inner_delay = trigger
         .map(|trigger| trigger.after)
         .filter(|delay| !delay.max.is_zero());
     let problem = match (trigger, timeout) {
         _ if d.mistakes.len() > errors => return None,
-        (None, Some(_)) => "`timeout` needs `when`. For a delay, write `after`".to_string(),
+        _ if when.is_some() && require.is_some() => {
+            "a step cannot have both `when` and `require`. Write two steps".to_string()
+        }
+        (None, Some(_)) => {
+            "`timeout` needs `when` or `require`. For a delay, write `after`".to_string()
+        }
         (_, Some(Duration::ZERO)) => "`timeout` must be greater than 0".to_string(),
         _ if after.and(inner_delay).is_some() => "this step has `after` twice".to_string(),
         _ if !has_fault && until.is_some() => "`until` needs a fault in the same step".to_string(),
@@ -146,8 +182,8 @@ fn read_step(d: &mut Decoder, node: &Node) -> Option<WrittenStep> {
         {
             "`as` needs a fault, or a `when` whose event is about a node or a client".to_string()
         }
-        (None, _) if !has_fault && after.is_none() && ends.is_empty() => {
-            "a step needs `when`, `after`, `end` or a fault".to_string()
+        (None, _) if !has_fault && after.is_none() && ends.is_empty() && never.is_empty() => {
+            "a step needs `when`, `require`, `never`, `after`, `end` or a fault".to_string()
         }
         _ if id.len() > ID_MAX && !d.scope.is_plan => {
             format!("the `id` of a step can have at most {ID_MAX} characters")
@@ -166,6 +202,8 @@ fn read_step(d: &mut Decoder, node: &Node) -> Option<WrittenStep> {
                 event: trigger.event,
                 count: trigger.count,
             }),
+            is_required: require.is_some(),
+            never,
             timeout,
             after: after.or(inner_delay).unwrap_or(Span::fixed(Duration::ZERO)),
             ends: ends.into_iter().map(|name| name.0).collect(),
@@ -193,7 +231,8 @@ fn write_item(item: &Item<Located<WrittenStep>>) -> Yaml {
                 1 => Selected(event).write(),
                 _ => EventTrigger::new(event, count, Span::fixed(Duration::ZERO)).write(),
             });
-            let is_idle = when.is_none() && fault.is_none() && step.ends.is_empty();
+            let is_idle =
+                when.is_none() && fault.is_none() && step.ends.is_empty() && step.never.is_empty();
             let has_delay = is_idle || !step.after.max.is_zero();
             let ends = Yaml::from_iter(step.ends.iter().map(String::as_str));
             let mut entries = vec![
@@ -205,7 +244,7 @@ fn write_item(item: &Item<Located<WrittenStep>>) -> Yaml {
                         .as_deref()
                         .map(Into::into),
                 ),
-                ("when", when),
+                (if step.is_required { "require" } else { "when" }, when),
                 ("timeout", step.timeout.map(|timeout| timeout.write())),
                 ("after", has_delay.then(|| step.after.write())),
                 ("end", (!step.ends.is_empty()).then_some(ends)),
@@ -217,6 +256,10 @@ fn write_item(item: &Item<Located<WrittenStep>>) -> Yaml {
             );
             let until = fault.and_then(|entry| entry.until);
             entries.push(("until", until.map(|event| Selected(event).write())));
+            entries.push((
+                "never",
+                one_or_list(step.never.iter().map(Never::write).collect()),
+            ));
             entries
         }
     };
@@ -249,6 +292,7 @@ impl Value for WrittenSteps {
     fn schema(vocabulary: &Vocabulary) -> Json {
         let name = Name::schema(vocabulary);
         let list = json!({ "$ref": "#/properties/steps" });
+        let forbidden = json!({ "$ref": "#/properties/never/items" });
         let of_fault =
             |key: &str| json!({ "$ref": format!("#/properties/faults/items/properties/{key}") });
         let mut keys = Map::from_iter(
@@ -256,6 +300,11 @@ impl Value for WrittenSteps {
                 ("timeout", Duration::schema(vocabulary)),
                 ("after", Span::schema(vocabulary)),
                 ("end", json!({ "anyOf": [name, schema::list(&name)] })),
+                ("require", of_fault("when")),
+                (
+                    "never",
+                    json!({ "anyOf": [forbidden, schema::list(&forbidden)] }),
+                ),
                 ("steps", list.clone()),
                 ("one_of", list.clone()),
             ]
@@ -276,6 +325,12 @@ impl WrittenSteps {
         singles(&self.0)
             .into_iter()
             .map(|written| &*written.value.step.id)
+    }
+
+    /// Returns whether a step requires or forbids an event.
+    pub(in crate::model) fn asserts(&self) -> bool {
+        let mut steps = singles(&self.0).into_iter();
+        steps.any(|written| written.value.step.asserts())
     }
 
     /// Returns a time within which the steps and their faults are over. `timeout` is that of a step

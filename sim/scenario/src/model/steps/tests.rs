@@ -98,7 +98,7 @@ fn a_step_that_cannot_work_is_an_error_with_its_fix() {
         ("{ kill: { target: subject } }", "`subject` needs a `when`"),
         ("{ when: member-added }", "can never happen here"),
         (
-            "{ when: { event: write-acknowledged, on: n1 } }",
+            "{ when: { event: outcome-unknown, on: n1 } }",
             "not about a node",
         ),
         ("{ send: { count: 2 } }", "makes 6, but only 3 can write"),
@@ -123,6 +123,24 @@ fn a_step_that_cannot_work_is_an_error_with_its_fix() {
             "add `duration`",
         ),
         ("{ one_of: [] }", "needs a step"),
+        ("{ require: member-added }", "can never happen here"),
+        ("{ never: member-added }", "checks nothing"),
+        (
+            "{ never: { event: leader-changed, after: 1s } }",
+            "`end: ID`",
+        ),
+        (
+            "{ require: leader-changed }]\ncheckers: [liveness",
+            "the steps assert nothing",
+        ),
+        (
+            "{ kill: { target: { leader_of: 1 } } }",
+            "set `cluster.shards`",
+        ),
+        (
+            "{ kill: { target: { owner: k } } }",
+            "{ leader_of: { key: KEY } }",
+        ),
     ] {
         let text = errors(&format!("steps: [{steps}]"));
         assert!(text.contains(part), "{steps}: {text}");

@@ -144,6 +144,7 @@ fn no_random_fault_has_the_effect_of_an_unsupported_one() {
         clients: vec![],
         subject: None,
         holder: None,
+        group_leaders: Default::default(),
         bound: [].into(),
     };
     let kinds = Vec::from_iter(REGISTRY.iter().map(|kind| kind.name)).join(", ");

@@ -6,7 +6,7 @@
 //! begins as few rounds earlier as possible.
 
 use crate::{
-    model::{Item, Step, WrittenPlan, after_warm_up},
+    model::{Step, WrittenPlan, after_warm_up},
     plan::Plan,
     shrink::{
         edits::to_candidate,
@@ -14,10 +14,9 @@ use crate::{
         oracle::FailingRun,
         shrinker::Shrinker,
     },
-    values::Span,
 };
 use squall_history::EntryKind;
-use std::{ops::Range, time::Duration};
+use std::ops::Range;
 
 /// A number of last rounds to keep, and the number of the timing to try them under.
 struct Ending {
@@ -91,15 +90,10 @@ impl<'p> Rounds<'p> {
         let mut steps = Vec::from_iter(kept.concat().into_iter().cloned());
         // The run would otherwise wait for the faults that later rounds end.
         steps.extend(self.steps.get(end).map(|next| Step {
-            id: next.id.clone() + "-omitted",
-            wait: None,
-            timeout: None,
-            after: Span::fixed(Duration::ZERO),
             ends: Vec::from_iter(self.steps[end..].iter().flat_map(|step| step.ends.clone())),
-            bind: None,
+            ..Step::new(next.id.clone() + "-omitted")
         }));
-        let steps = steps.into_iter().map(Item::Single).collect();
-        let mut shorter = without_orphans(WrittenPlan::clone(self.plan).with_steps(steps));
+        let mut shorter = without_orphans(WrittenPlan::clone(self.plan).with_step_list(steps));
         shorter.tidy_steps();
         to_candidate(shorter)
     }

@@ -18,14 +18,8 @@ impl Timeline<'_> {
     }
 
     fn open_step(&mut self) -> &mut Step {
-        self.steps.push(Step {
-            id: self.step_id("step", self.steps.len() + 1),
-            wait: None,
-            timeout: None,
-            after: Span::fixed(Duration::ZERO),
-            ends: vec![],
-            bind: None,
-        });
+        let id = self.step_id("step", self.steps.len() + 1);
+        self.steps.push(Step::new(id));
         self.steps.last_mut().expect("a step was added")
     }
 

@@ -21,7 +21,7 @@ pub use member::{MemberId, MemberInfo, MemberOp, MemberOutput};
 pub use op::{Change, ChangeKind, Changes, Compare, Op, Put, Read, TxnStep};
 pub use output::{KeyValue, KeyVersion, Output};
 pub(crate) use shard::spans_shards;
-pub use shard::{only_shard, shard_of};
+pub use shard::{initial_group, only_shard, shard_of};
 pub use stream_event::{PrevKeyValue, StreamEvent, WatchEvent};
 pub use view::{ReturnedKeys, View};
 pub use wait_queue::{LeaderInfo, Ticket, WaitQueueKind, WaitQueueOp, WaitQueueOutput, work_key};

@@ -34,6 +34,12 @@ pub fn shard_of(key: &str) -> u64 {
     (crc32c::crc32c(routing_prefix(key).0.as_bytes()) % SHARDS).into()
 }
 
+/// Returns the one of the groups 1 to `groups` that has a shard until it moves. This must agree with
+/// `squall-cluster` too.
+pub fn initial_group(shard: u64, groups: u64) -> u64 {
+    1 + shard * groups / u64::from(SHARDS)
+}
+
 /// The set of shards that an operation accesses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Scope {
