@@ -7,7 +7,8 @@ use squall_run::{Pack, run};
 use squall_scenario::plan;
 use std::{collections::BTreeMap, fs, sync::Arc};
 
-const START: &str = "format: 1\nname: x\nworkloads: [register: { clients: 3, think: 300ms }]\n";
+const START: &str =
+    "format: 1\nname: x\nworkloads: [register: { clients: 3, keys: 1, think: 300ms }]\n";
 
 fn history_of(keys: &str) -> History {
     let scenario = parse("x", &format!("{START}{keys}\n")).unwrap_or_else(|e| panic!("{e}"));
@@ -49,7 +50,7 @@ fn a_required_event_must_come_in_time() {
             "missed-write-acknowledged",
         ),
         (
-            "end: cut, { after: 1s, send: { op: read } }, require: { event: read-acknowledged, on: n2 }",
+            "end: cut, { after: 1s, send: { op: read, through: n2 } }, require: { event: read-acknowledged, on: n2 }",
             "valid",
         ),
     ] {
@@ -104,9 +105,12 @@ fn an_assertion_without_its_situation_is_neither_valid_nor_invalid() {
             "{ id: a, never: log-truncated }, { when: leader-changed, end: a }",
             "duration: 4s",
         ),
-        ("{ require: write-acknowledged, timeout: 1us }", ""),
         (
-            "{ never: send-acknowledged, id: a }, { after: 1s, end: a }, send: {}",
+            "after: 100ms, { require: write-acknowledged, timeout: 1ms }",
+            "",
+        ),
+        (
+            "{ never: send-acknowledged, id: a }, { after: 1s, end: a }, send: { through: n1 }",
             "",
         ),
     ] {

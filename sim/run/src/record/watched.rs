@@ -151,7 +151,7 @@ impl Watched {
             let named = success
                 .events
                 .iter()
-                .filter(|event| self.plain.contains(event));
+                .filter(|event| self.plain.contains(*event));
             added.extend(named.map(|event| (*event, Some(Party::Client(success.client)))));
         }
         let server = acknowledgement.and_then(|success| success.server);

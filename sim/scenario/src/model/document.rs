@@ -245,7 +245,8 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
             .0
             .iter()
             .flat_map(|entry| entry.value.id.as_deref());
-        let ids = Vec::from_iter(ids.chain(args.steps.iter().flat_map(WrittenSteps::ids)));
+        let of_steps = args.steps.as_ref().map_or(vec![], WrittenSteps::ids);
+        let ids = Vec::from_iter(ids.chain(of_steps.iter().map(String::as_str)));
         regression.check_against(args.world_seed.0.is_some(), &ids, check);
     }
     let rivals = [
@@ -448,6 +449,7 @@ impl Spec {
         let is_plan = world_seed.is_some();
         let named = |id: &String| Name(id.clone());
         let WrittenFaults { faults, steps } = steps::to_written(self);
+        let is_implied = is_plan && self.implied_duration() == Some(self.duration);
         let place = SourceLocation::START;
         let checkers: Vec<CheckerName> = self.checkers.iter().cloned().map(CheckerName).collect();
         Document {
@@ -476,7 +478,7 @@ impl Spec {
             },
             workloads: Workloads(self.workloads.clone()),
             clients: self.client_options.clone(),
-            duration: Some(self.duration),
+            duration: (!is_implied).then_some(self.duration),
             faults: List(
                 faults
                     .into_iter()
@@ -484,7 +486,7 @@ impl Spec {
                     .collect(),
             ),
             steps,
-            ends_with_steps: PlanOnly(self.ends_with_steps().then_some(true)),
+            ends_with_steps: PlanOnly((self.ends_with_steps() && !is_implied).then_some(true)),
             phases: None,
             crash_points: None,
             requests: None,

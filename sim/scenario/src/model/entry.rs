@@ -59,6 +59,24 @@ pub(super) fn open_ended(entry: &Node) -> Node {
     entry
 }
 
+/// The inverse of [`open_ended`], for the `arguments` of `fault` as [`entry_of`] writes them.
+///
+/// [`entry_of`]: super::guesses::entry_of
+pub(super) fn omit_open_end(fault: &dyn Fault, arguments: &mut Yaml) {
+    let is_optional =
+        faults::find(fault.kind()).is_some_and(|kind| needs_only_length(&kind.arguments()));
+    let keys = match faults::keys(fault.kind()).nested {
+        Some(nested) => arguments.get_mut(nested),
+        None => Some(arguments),
+    };
+    if let Some(keys) = keys.and_then(Yaml::as_mapping_mut)
+        && is_optional
+        && keys.get("for") == Some(&DURATION_MAX.write())
+    {
+        keys.shift_remove("for");
+    }
+}
+
 /// Returns the reason why nothing can end `fault` early, and the fix.
 pub(super) fn why_endless(fault: &dyn Fault) -> Option<Obstacle<'static>> {
     let mut lasts = fault.facts().stays_down;

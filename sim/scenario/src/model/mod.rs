@@ -91,7 +91,7 @@ pub use scenario_file::ScenarioFile;
 pub use schedule::{PlannedFault, PlannedStart, PlannedTrigger, ScheduledFault};
 pub(crate) use selector::Selected;
 pub use spec::{FAULTS_EXTENDED, Spec};
-pub(crate) use step::{Item, STEP_DUE};
+pub(crate) use step::{Item, STEP_DUE, default_id};
 pub use step::{Step, StepWait, WAIT_KIND};
 pub(crate) use swarm::{Aimed, Condition, ShortRuns, SwarmShape};
 pub use swarm::{KindCount, Swarm, Vary};

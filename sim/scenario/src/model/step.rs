@@ -84,6 +84,11 @@ impl Step {
     }
 }
 
+/// Returns the id of a step that has none in its file, where it has this position, counted from 1.
+pub(crate) fn default_id(position: usize) -> String {
+    format!("step{position}")
+}
+
 /// Returns those of the planned `steps` that satisfy `is_kept`.
 ///
 /// What a removed step ends passes to the next one that takes its place: one that has its name, or

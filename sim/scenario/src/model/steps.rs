@@ -15,6 +15,7 @@ pub(super) use checks::check;
 pub(super) use syntax::{WrittenFaults, WrittenSteps, assemble, to_written};
 
 use super::{
+    never::Never,
     spec::Spec,
     step::{Item, Step, excerpt, map, singles},
     when::When,
@@ -33,6 +34,20 @@ impl Spec {
     /// Returns whether the faults end after the last step, if that precedes the end of `duration`.
     pub fn ends_with_steps(&self) -> bool {
         self.ends_with_steps && !self.steps.is_empty()
+    }
+
+    /// Returns the limit on the faults that applies if the file has no `duration`, unless it needs one.
+    pub(crate) fn implied_duration(&self) -> Option<Duration> {
+        let has_times = self
+            .faults
+            .iter()
+            .any(|scheduled| !scheduled.when.is_step())
+            || self.never.iter().any(Never::has_period)
+            || (self.workloads.iter()).any(|workload| workload.last_at().is_some());
+        if has_times || !self.ends_with_steps() {
+            return None;
+        }
+        Some(to_written(self).steps?.longest(self.liveness.within))
     }
 
     /// Returns the event that ends the fault with this id, as given next to its trigger.

@@ -11,6 +11,8 @@
 //! 2. Remove faults, operations, clients and nodes, until a round removes nothing.
 //! 3. Simplify the values: remove the warm-up, restore defaults, round times and shorten names.
 //!
+//! A cheap plan whose faults are rounds of steps has passes of its own instead (`rounds`).
+//!
 //! A plan that fails under only one timing seed is of little use. Between passes, the shrinker
 //! therefore tries variations that may fail more reliably (`reliability`), such as targeting a
 //! role instead of a named node.
@@ -30,11 +32,14 @@ mod idle;
 mod oracle;
 mod reliability;
 mod resend;
+mod rounds;
 mod sampling;
 mod scripts;
 mod shrinker;
 mod simplify;
 mod sketch;
+mod step_edits;
+mod step_ids;
 mod times;
 mod warm_up;
 
@@ -45,6 +50,7 @@ use shrinker::Shrinker;
 pub use shrinker::{is_expensive, variations};
 use squall_collections::DynSort;
 use squall_history::{Entry, SimTime};
+pub use step_ids::with_plain_ids;
 pub use times::cut_off;
 
 /// Shrinks a failing `plan`, and returns the smallest plan found that still fails according to the
@@ -73,6 +79,10 @@ pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Pla
         }
     }
     let run = cheaper.as_ref().unwrap_or(run);
+    if !shrinker.is_expensive && rounds::is_made_of_rounds(&shrinker.best) {
+        shrinker.shrink_rounds(run);
+        return in_order(shrinker.best);
+    }
     let is_large = sampling::is_large(&shrinker.best);
     let without_idle = shrinker.drop_idle_faults(run);
     let run = without_idle.as_ref().unwrap_or(run);
@@ -125,6 +135,7 @@ pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Pla
     shrinker.drop_ops();
     shrinker.merge_clients();
     shrinker.fewest_clients();
+    shrinker.join_steps();
     in_order(shrinker.best)
 }
 

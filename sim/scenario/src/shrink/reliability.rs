@@ -103,7 +103,7 @@ pub(super) fn roles(plan: &WrittenPlan, i: usize) -> Vec<WrittenPlan> {
 
 /// Returns variations of the plan with slower disks or links, or more frequent snapshots. These
 /// lengthen the time window in which a fault triggers the bug.
-fn wider_windows(plan: &WrittenPlan) -> Vec<WrittenPlan> {
+pub(super) fn wider_windows(plan: &WrittenPlan) -> Vec<WrittenPlan> {
     let c = &plan.cluster;
     let disk = Disk {
         sync: SampledSpan(Span::millis(20, 60)),

@@ -5,6 +5,7 @@ use super::{
     hosts::with_client_counts,
     oracle::{FailingRun, Oracle, PlanSize},
     reliability, scripts, sketch,
+    step_edits::without_steps,
     times::{cut, earlier, first_event, halve_gaps, round_up},
 };
 use crate::{
@@ -90,6 +91,15 @@ impl<'o> Shrinker<'o> {
             }
             None => false,
         }
+    }
+
+    /// Like [`Self::offer_first`], but tries each candidate only under the timing with its number.
+    pub(super) fn offer_once(&mut self, mut candidates: Vec<(Plan, usize)>) -> bool {
+        let found = self.oracle.first_once(&candidates);
+        found.is_some_and(|index| {
+            (self.best, _) = candidates.swap_remove(index);
+            true
+        })
     }
 
     /// Looks for a variation of the best plan that fails under more timing seeds. Later candidates
@@ -271,7 +281,7 @@ impl<'o> Shrinker<'o> {
 
     /// Minimizes a list by delta debugging: removes ever smaller chunks as long as the plan still
     /// fails. `build` makes a plan from the remaining items.
-    fn minimize<T: Clone>(
+    pub(super) fn minimize<T: Clone>(
         &mut self,
         all: Vec<T>,
         build: impl Fn(&WrittenPlan, Vec<T>) -> WrittenPlan,
@@ -331,7 +341,7 @@ impl<'o> Shrinker<'o> {
     pub(super) fn drop_faults(&mut self) {
         let ids = self.best.steps().into_iter().map(|step| step.id.clone());
         self.minimize(ids.collect(), |best, ids| {
-            without_orphans(best.clone().with_steps(|step| ids.contains(&step.id)))
+            without_steps(best, |step| !ids.contains(&step.id))
         });
         let faults = self.best.faults.clone();
         self.minimize(faults, |best, faults| {

@@ -18,11 +18,12 @@ const COLUMNS: usize = 120;
 /// Formats a mapping as a YAML document.
 pub(crate) fn emit(value: &Value) -> String {
     let mut out = String::new();
-    block(value, 0, &mut out);
+    block(value, 0, false, &mut out);
     out
 }
 
-fn block(value: &Value, indent: usize, out: &mut String) {
+/// `are_steps` is true for the list under `steps`.
+fn block(value: &Value, indent: usize, are_steps: bool, out: &mut String) {
     let pad = " ".repeat(indent);
     match value {
         Value::Mapping(map) if !map.is_empty() => {
@@ -39,8 +40,9 @@ fn block(value: &Value, indent: usize, out: &mut String) {
         Value::Sequence(items) if !items.is_empty() => {
             for item in items {
                 let line = flow(item);
-                // A fault uses block style, but an operation of a script stays on one line.
+                // A fault uses block style, but a step or an operation of a script stays on one line.
                 let is_fault = indent <= 2
+                    && !are_steps
                     && item
                         .as_mapping()
                         .is_some_and(|map| map.len() > 1 && map.values().any(Value::is_mapping));
@@ -49,7 +51,7 @@ fn block(value: &Value, indent: usize, out: &mut String) {
                     continue;
                 }
                 let mut inner = String::new();
-                block(item, indent + 2, &mut inner);
+                block(item, indent + 2, false, &mut inner);
                 out.push_str(&format!(
                     "{pad}- {}",
                     &inner[(indent + 2).min(inner.len())..]
@@ -67,7 +69,7 @@ fn entry(head: &str, value: &Value, indent: usize, spread: bool, out: &mut Strin
         out.push_str(&format!("{head} {line}\n"));
     } else {
         out.push_str(&format!("{head}\n"));
-        block(value, indent + 2, out);
+        block(value, indent + 2, head == "steps:", out);
     }
 }
 

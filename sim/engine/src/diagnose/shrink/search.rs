@@ -17,7 +17,7 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use squall_scenario::{
     Plan,
-    shrink::{Oracle, is_expensive, shrink_run},
+    shrink::{Oracle, is_expensive, shrink_run, with_plain_ids},
 };
 use std::{collections::VecDeque, sync::Mutex};
 
@@ -109,6 +109,7 @@ pub(super) fn search(
     let stopped_early = oracle.is_spent();
     let is_confirmed = !is_stored || oracle.has_failed(&shrunk);
     let plan = is_confirmed.then(|| shrunk.with_world_seed(oracle.failing_seed(&shrunk)));
+    let plan = plan.map(with_plain_ids);
     let progress = oracle.progress();
     drop(oracle);
     Found {

@@ -164,7 +164,7 @@ impl<'r> Assertions<'r> {
     /// Returns the reason why a prohibition that ends now could not have been violated.
     fn why_untested(&self, prohibition: &Prohibition) -> Option<String> {
         let &Prohibition { event, since, .. } = prohibition;
-        if self.context.now().since(since) <= LAST_STEP_MARGIN {
+        if self.context.now().since(since) < 2 * LAST_STEP_MARGIN {
             return Some("its `never` ended at once. Add a wait or a delay after it".to_string());
         } else if !event.is_acknowledgement() {
             return None;

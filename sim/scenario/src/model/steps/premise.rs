@@ -140,7 +140,11 @@ fn clipped(fault: &ScheduledFault, end: Duration) -> ScheduledFault {
 }
 
 /// Returns whether two workloads do the same until the time `end`.
-fn is_same_load(edited: &dyn Workload, original: &dyn Workload, end: Duration) -> bool {
+fn is_same_load(
+    edited: &(dyn Workload + 'static),
+    original: &(dyn Workload + 'static),
+    end: Duration,
+) -> bool {
     match [edited, original].map(|workload| workload.as_any().downcast_ref::<Script>()) {
         [Some(edited), Some(original)] => {
             let due = original.ops.all.iter().filter(|line| line.at < end);
@@ -197,7 +201,7 @@ impl<'p> Comparison<'p> {
             && edited.cpus == original.cpus
             && edited.bandwidth == original.bandwidth
             && edited.client_options == original.client_options
-            && edited.warm_up_key() == original.warm_up_key()
+            && edited.warm_up == original.warm_up
             && edited.liveness.within == original.liveness.within
             && edited.ends_with_steps == original.ends_with_steps
             && edited.duration <= original.duration

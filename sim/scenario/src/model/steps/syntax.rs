@@ -4,7 +4,7 @@ use crate::{
     Decoder, StepWait, Vocabulary, faults,
     language::{Part, Value, as_written, schema},
     model::{
-        entry::{FaultEntry, open_ended, read_until},
+        entry::{FaultEntry, omit_open_end, open_ended, read_until},
         guesses::entry_of,
         limits::{DURATION_MAX, FAULTS_MAX},
         names::{Located, Name},
@@ -12,7 +12,7 @@ use crate::{
         schedule::{ID_MAX, ScheduledFault, read_kind},
         selector::Selected,
         spec::Spec,
-        step::{Item, STEP_DUE, Step, map, most, singles},
+        step::{Item, STEP_DUE, Step, default_id, map, most, singles},
         when::{EventTrigger, Repeat, When},
     },
     values::{List, Span},
@@ -234,9 +234,9 @@ fn write_item(item: &Item<Located<WrittenStep>>) -> Yaml {
             let is_idle =
                 when.is_none() && fault.is_none() && step.ends.is_empty() && step.never.is_empty();
             let has_delay = is_idle || !step.after.max.is_zero();
-            let ends = Yaml::from_iter(step.ends.iter().map(String::as_str));
+            let ends = step.ends.iter().map(|id| id.as_str().into());
             let mut entries = vec![
-                ("id", Some(step.id.as_str().into())),
+                ("id", (!step.id.is_empty()).then(|| step.id.as_str().into())),
                 (
                     "as",
                     fault
@@ -247,13 +247,13 @@ fn write_item(item: &Item<Located<WrittenStep>>) -> Yaml {
                 (if step.is_required { "require" } else { "when" }, when),
                 ("timeout", step.timeout.map(|timeout| timeout.write())),
                 ("after", has_delay.then(|| step.after.write())),
-                ("end", (!step.ends.is_empty()).then_some(ends)),
+                ("end", one_or_list(ends.collect())),
             ];
-            entries.extend(
-                fault
-                    .map(|scheduled| entry_of(&*scheduled.fault))
-                    .map(|(kind, arguments)| (kind, Some(arguments))),
-            );
+            if let Some(scheduled) = fault {
+                let (kind, mut arguments) = entry_of(&*scheduled.fault);
+                omit_open_end(&*scheduled.fault, &mut arguments);
+                entries.push((kind, Some(arguments)));
+            }
             let until = fault.and_then(|entry| entry.until);
             entries.push(("until", until.map(|event| Selected(event).write())));
             entries.push((
@@ -320,11 +320,13 @@ impl Value for WrittenSteps {
 }
 
 impl WrittenSteps {
-    /// Returns the ids that the file gives.
-    pub(in crate::model) fn ids(&self) -> impl Iterator<Item = &str> {
-        singles(&self.0)
+    /// Returns the id of each step.
+    pub(in crate::model) fn ids(&self) -> Vec<String> {
+        let steps = assemble(Some(self), &mut Vec::new()).steps;
+        singles(&steps)
             .into_iter()
-            .map(|written| &*written.value.step.id)
+            .map(|step| step.id.clone())
+            .collect()
     }
 
     /// Returns whether a step requires or forbids an event.
@@ -373,7 +375,7 @@ pub(in crate::model) fn assemble(
         let place = *place;
         places.push(place);
         if step.id.is_empty() {
-            step.id = format!("step{}", places.len());
+            step.id = default_id(places.len());
         }
         if let Some(mut value) = value.fault.clone() {
             value.scheduled.id = Some(step.id.clone());
@@ -399,9 +401,14 @@ pub(in crate::model) fn to_written(scenario: &Spec) -> WrittenFaults {
     });
     let (own, others): (Vec<_>, Vec<_>) = entries.partition(|entry| entry.when.is_step());
     let own = BTreeMap::from_iter(own.iter().map(|entry| (entry.id.as_deref(), entry)));
+    let mut position = 0;
     let items = map(&scenario.steps, &mut |step| {
         let fault = own.get(&Some(&*step.id)).copied().cloned();
         let mut step = step.clone();
+        position += 1;
+        if step.id == default_id(position) {
+            step.id.clear();
+        }
         // An edit of the plan may have delayed the fault.
         if let Some(When::On(trigger)) = fault.as_ref().map(|entry| entry.when) {
             step.after.min += trigger.after.min;

@@ -130,10 +130,6 @@ fn a_step_that_cannot_work_is_an_error_with_its_fix() {
             "`end: ID`",
         ),
         (
-            "{ require: leader-changed }]\ncheckers: [liveness",
-            "the steps assert nothing",
-        ),
-        (
             "{ kill: { target: { leader_of: 1 } } }",
             "set `cluster.shards`",
         ),

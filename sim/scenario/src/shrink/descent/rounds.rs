@@ -13,6 +13,7 @@ use crate::{
         edits::{with_nodes, without_orphans},
         oracle::FailingRun,
         shrinker::Shrinker,
+        step_edits::recurring_waits,
     },
 };
 use squall_history::EntryKind;
@@ -61,15 +62,7 @@ impl<'p> Rounds<'p> {
     /// Returns `None` if the plan has no rounds, or a length that does not depend on them.
     fn of(plan: &'p Plan) -> Option<Rounds<'p>> {
         let steps = plan.steps();
-        let waits_for = |wait| {
-            let all = steps.iter().enumerate();
-            Vec::from_iter(
-                all.filter(|(_, step)| step.wait == Some(wait))
-                    .map(|(index, _)| index),
-            )
-        };
-        let waits = steps.iter().filter_map(|step| step.wait);
-        let starts = waits.map(waits_for).find(|starts| starts.len() > 1)?;
+        let starts = recurring_waits(&steps)?;
         plan.ends_with_steps().then_some(Rounds {
             plan,
             steps,
@@ -187,13 +180,5 @@ impl Shrinker<'_> {
             .filter(|excerpt| excerpt.timing < trials)
             .filter_map(|Excerpt { kept, timing }| Some((rounds.only(kept)?, timing)));
         self.offer_once(candidates.collect())
-    }
-
-    fn offer_once(&mut self, mut candidates: Vec<(Plan, usize)>) -> bool {
-        let found = self.oracle.first_once(&candidates);
-        found.is_some_and(|index| {
-            (self.best, _) = candidates.swap_remove(index);
-            true
-        })
     }
 }

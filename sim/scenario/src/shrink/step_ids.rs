@@ -1,0 +1,76 @@
+//! Replaces the ids that planning has given to steps with those that a person would write.
+
+use crate::{
+    model::{Step, default_id},
+    plan::Plan,
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Returns whether no scenario has chosen the name of `step`, whose fault is of this `kind`.
+fn is_generated(step: &Step, kind: Option<&str>) -> bool {
+    let name = step.name().trim_start_matches("round-");
+    name.trim_end_matches(|c: char| c.is_ascii_digit()) == "step" || Some(name) == kind
+}
+
+/// Returns the plan with plain ids. This does not change its run.
+///
+/// A step keeps a name if the scenario gave it one, or if another step ends it. The rounds of each name
+/// are numbered from 1, and a single one has no number.
+pub fn with_plain_ids(plan: Plan) -> Plan {
+    // The choice of a process depends on the id of its fault.
+    let picks_process = (plan.faults.iter()).any(|fault| fault.fault.facts().process.is_some());
+    if picks_process || plan.steps().is_empty() {
+        return plan;
+    }
+    let steps = plan.steps();
+    let kinds = plan.planned_faults().iter();
+    let kinds = BTreeMap::from_iter(kinds.map(|fault| (&fault.id, fault.fault.kind())));
+    let ended = BTreeSet::from_iter(steps.iter().flat_map(|step| &step.ends));
+    let names = Vec::from_iter(steps.iter().map(|step| {
+        let kind = kinds.get(&step.id).copied();
+        if is_generated(step, kind) {
+            ended.contains(&step.id).then(|| kind.unwrap_or("never"))
+        } else {
+            Some(step.name())
+        }
+    }));
+    let mut totals = BTreeMap::<&str, usize>::new();
+    for name in names.iter().flatten() {
+        *totals.entry(name).or_default() += 1;
+    }
+    let mut rounds = BTreeMap::<&str, usize>::new();
+    let mut ids = BTreeMap::new();
+    for ((step, name), position) in steps.iter().zip(&names).zip(1..) {
+        let id = match name {
+            None => default_id(position),
+            Some(name) if totals[name] == 1 => name.to_string(),
+            Some(name) => {
+                let round = rounds.entry(name).or_default();
+                *round += 1;
+                format!("{name}-{round}")
+            }
+        };
+        ids.insert(step.id.clone(), id);
+    }
+    let others = kinds.keys().copied().filter(|id| !ids.contains_key(*id));
+    let all = Vec::from_iter(ids.values().chain(others));
+    if BTreeSet::from_iter(&all).len() < all.len() {
+        return plan;
+    }
+
+    let renamed = |id: &String| ids.get(id).unwrap_or(id).clone();
+    let mut edited = plan.clone().into_written();
+    // The assertions keep their premises.
+    edited.original = None;
+    edited.edit_steps(|step| {
+        step.id = renamed(&step.id);
+        step.ends = step.ends.iter().map(renamed).collect();
+    });
+    for fault in &mut edited.faults {
+        fault.id = fault.id.as_ref().map(renamed);
+    }
+    let endings = std::mem::take(&mut edited.endings).into_iter();
+    let endings = endings.filter(|(id, _)| kinds.contains_key(id));
+    edited.endings = endings.map(|(id, event)| (renamed(&id), event)).collect();
+    Plan::try_from(edited).unwrap_or(plan)
+}
