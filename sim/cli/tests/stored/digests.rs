@@ -65,13 +65,27 @@ impl SavedRun {
     }
 }
 
+/// What a plan with steps now leaves implied, or writes more briefly.
+const SHORTER: [(&str, &str); 4] = [
+    ("duration: 31s\n", ""),
+    ("ends_with_steps: true\n", ""),
+    ("for: 3600s, ", ""),
+    ("end: [late-1]", "end: late-1"),
+];
+
 #[test]
 fn plans_and_histories_are_read_whole() {
     let dir = stored(SEVENTH);
     for run in &RUNS {
         let plan = format!("{}/plan.yaml", run.dir);
         let written = stdout(&dir, &format!("plan {plan} {}", run.system_option()), 0);
-        assert_eq!(yaml(&written), yaml(&read(&dir, &plan)), "{plan}");
+        let mut saved = read(&dir, &plan);
+        if saved.contains("\nsteps:") {
+            for (long, short) in SHORTER {
+                saved = saved.replace(long, short);
+            }
+        }
+        assert_eq!(yaml(&written), yaml(&saved), "{plan}");
 
         let pack = if run.system.is_some() {
             "generic"

@@ -105,6 +105,7 @@ impl Shrinker<'_> {
     /// Shrinks the best plan, of which `run` is a failing run.
     pub(super) fn shrink_rounds(&mut self, run: &FailingRun) {
         self.end_at_violation(run);
+        self.imply_duration();
         self.oracle.persist(true);
         self.keep_last_rounds();
         self.drop_whole_rounds();

@@ -17,6 +17,24 @@ use std::{collections::BTreeMap, time::Duration};
 /// The names of the first nodes that win more than one election.
 const WINNERS: [&str; 4] = ["first", "second", "third", "fourth"];
 
+/// The time for which the workloads run once the last step is removed.
+const WITHOUT_STEPS: Duration = Duration::from_secs(3);
+
+/// Returns `edited` with the `duration` that its steps imply, unless that of `plan` cuts steps short.
+fn fitted(plan: &WrittenPlan, mut edited: WrittenPlan) -> WrittenPlan {
+    let implied = plan.implied_duration();
+    if implied.is_none_or(|implied| plan.duration < implied) {
+        return edited;
+    }
+    edited.duration = match edited.implied_duration() {
+        // A longer run would change the premise of an assertion.
+        Some(implied) if plan.has_assertions() => implied.min(plan.duration),
+        Some(implied) => implied,
+        None => WITHOUT_STEPS.min(plan.duration),
+    };
+    edited
+}
+
 /// Returns the indexes of the steps that wait for the first event that recurs, if one does.
 pub(super) fn recurring_waits(steps: &[&Step]) -> Option<Vec<usize>> {
     let waits_for = |wait| {
@@ -77,7 +95,7 @@ pub(super) fn without_steps(plan: &WrittenPlan, is_removed: impl Fn(&Step) -> bo
     });
     let mut edited = without_orphans(edited);
     edited.tidy_steps();
-    edited
+    fitted(plan, edited)
 }
 
 /// Returns the plan with a further step at its end, which only lets the time `delay` pass.
@@ -93,7 +111,7 @@ pub(super) fn with_last_delay(plan: &WrittenPlan, delay: Duration) -> WrittenPla
     if !plan.has_assertions() {
         edited.duration = (edited.duration + delay).min(DURATION_MAX);
     }
-    edited
+    fitted(plan, edited)
 }
 
 /// Returns the plan in which `change` gives each step its delay.
@@ -101,7 +119,7 @@ pub(super) fn with_delays(plan: &WrittenPlan, change: impl Fn(&Step) -> Duration
     let mut edited = plan.clone();
     edited.edit_steps(|step| step.after = Span::fixed(change(step)));
     edited.tidy_steps();
-    edited
+    fitted(plan, edited)
 }
 
 /// Returns the plan in which no `send` has more than `most` operations for each node.
@@ -155,7 +173,7 @@ pub(super) fn with_steps_joined(plan: &WrittenPlan) -> WrittenPlan {
             ..last
         });
     }
-    edited.with_step_list(steps)
+    fitted(plan, edited.with_step_list(steps))
 }
 
 /// Returns the plan in which each node that wins several awaited elections in `history` gets a name at
