@@ -353,7 +353,7 @@ fn known_failures_neither_fail_nor_end_a_sweep_until_they_expire() {
     );
     let report = expect(dir, "sweep . --count 3 --max-fail 1 --jobs 1 --shrink", 0);
     assert!(
-        report.contains("PASS  0 passed, 0 failed, 3 known failures"),
+        report.contains("KNOWN  0 passed, 0 failed, 3 known failures"),
         "{report}"
     );
     let saved = files_below(&dir.join("reports"));

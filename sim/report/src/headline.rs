@@ -129,24 +129,26 @@ impl Sweep {
         Some(format!("NO RUN PASSED. {consequence}"))
     }
 
-    /// Returns `PASS`, `FAIL`, or `UNKNOWN` if nothing has failed but something was not tested.
+    /// Returns `PASS`, `FAIL`, or `UNKNOWN` if nothing has failed but something was not tested. A sweep
+    /// that succeeds although no run has passed is `KNOWN` if it has known failures, and otherwise `EMPTY`.
     pub(crate) fn word(&self) -> &'static str {
         let problems = self.problems();
         if !self.failures().is_empty() || problems.iter().any(|it| it.word() == "FAIL") {
             "FAIL"
-        } else if problems.is_empty() {
-            "PASS"
-        } else {
+        } else if !problems.is_empty() {
             "UNKNOWN"
+        } else if !self.no_run_passed() {
+            "PASS"
+        } else if self.known_runs() > 0 {
+            "KNOWN"
+        } else {
+            "EMPTY"
         }
     }
 
     /// Returns that word, followed by the summary.
     pub(crate) fn headline(&self) -> String {
-        match (self.word(), self.summary()) {
-            ("PASS", summary) if self.no_run_passed() => format!("PASS  {summary} NO RUN PASSED."),
-            (word, summary) => format!("{word}  {summary}"),
-        }
+        format!("{}  {}", self.word(), self.summary())
     }
 
     /// Returns the remarks on the valid runs of each scenario, with its name.

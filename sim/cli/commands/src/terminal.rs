@@ -93,7 +93,7 @@ fn colorize_line(line: &str) -> String {
     let style = Style::new().force_styling(true);
     let (part, style) = match word {
         "INVALID" | "invalid" | "FAIL" => (word, style.bold().red()),
-        "UNKNOWN" | "unknown" => (word, style.bold().yellow()),
+        "UNKNOWN" | "unknown" | "KNOWN" | "EMPTY" => (word, style.bold().yellow()),
         "VALID" | "PASS" => (word, style.bold().green()),
         _ if !bar.is_empty() => (bar.as_str(), style.magenta()),
         _ => return line.to_string(),
