@@ -39,7 +39,9 @@ pub use identity::{IdentityError, read as read_identity};
 pub use limit::Limit;
 pub use member::url_addr;
 pub use node::{Admin, Node, NodeConfig, StartError};
-pub use observe::{EffectiveMembership, LogMark, NoObserver, Observer, RaftRole};
+pub use observe::{
+    EffectiveMembership, EntryId, LogMark, NoObserver, Observer, RaftRole, SentMessage,
+};
 pub use refusals::{REFUSALS, WATCH_MOVED};
 pub use service::{epoch_header, epoch_of, session_header};
 pub use slot::{Slot, slot_of};

@@ -1,6 +1,6 @@
 //! The interface through which a node reports every state change, in order, to a test harness.
 
-use crate::mvcc::Store;
+use crate::{mvcc::Store, pb::raft as pb};
 use squall_rpc::Calls;
 use std::sync::Arc;
 
@@ -40,6 +40,62 @@ pub struct EffectiveMembership {
     pub last_index: u64,
     /// The term of that entry.
     pub last_term: u64,
+}
+
+/// The term and the index of a log entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct EntryId {
+    /// The term of the leader that created the entry.
+    pub term: u64,
+    /// The log index, starting at 0.
+    pub index: u64,
+}
+
+impl From<pb::LogId> for EntryId {
+    fn from(pb::LogId { term, index }: pb::LogId) -> EntryId {
+        EntryId { term, index }
+    }
+}
+
+/// The part of a message on which its receiver relies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SentMessage {
+    /// A request for a vote.
+    VoteRequest {
+        /// The term of the election.
+        term: u64,
+        /// The end of the log that the request states.
+        last: EntryId,
+    },
+    /// A response that grants a vote.
+    VoteGrant {
+        /// The term of the election.
+        term: u64,
+        /// The member that gets the vote.
+        candidate: u64,
+        /// The end of the log that the request stated, if any.
+        last: Option<EntryId>,
+    },
+    /// A response that accepts the leader's log up to this entry.
+    Acknowledgement(EntryId),
+    /// An append request with a commit index.
+    Commit {
+        /// The leader's term.
+        term: u64,
+        /// The last entry that the request calls committed.
+        last: EntryId,
+    },
+    /// The index that a linearizable read must observe.
+    ReadIndex {
+        /// The leader's term.
+        term: u64,
+        /// The read index.
+        index: u64,
+        /// The result of [`Observer::read_began`] for this read.
+        began: u64,
+        /// True if another member serves the read.
+        is_forwarded: bool,
+    },
 }
 
 /// A receiver of a node's state changes. Methods are called synchronously from the node's tasks.
@@ -90,6 +146,13 @@ pub trait Observer: Send + Sync + 'static {
     fn store_applied(&self, _index: u64, _store: &Store) {}
     /// Like [`Observer::store_applied`], for a store from a snapshot that ends at `index`.
     fn store_loaded(&self, _index: u64, _store: &Store) {}
+    /// Called just before the node sends `message`.
+    fn sent(&self, _message: SentMessage) {}
+    /// Called when a leader starts to look for a read index. The result is opaque to the node, which
+    /// passes it back with that index.
+    fn read_began(&self) -> u64 {
+        0
+    }
     /// Returns the hook that the node notifies of each gRPC call from a client.
     fn calls(&self) -> Calls {
         Calls::default()

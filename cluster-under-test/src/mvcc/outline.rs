@@ -15,6 +15,8 @@ pub struct Outline {
     pub grants: u64,
     /// The number of open sessions.
     pub sessions: u64,
+    /// The sum of their ids.
+    pub session_ids: u64,
     /// The number of responses that those sessions have cached.
     pub cached_responses: u64,
     /// The number of members that have published attributes.
@@ -24,6 +26,11 @@ pub struct Outline {
 }
 
 impl Store {
+    /// Returns the id of each open session, with the number of its cached responses.
+    pub fn open_sessions(&self) -> impl ExactSizeIterator<Item = (u64, u64)> {
+        self.sessions.response_counts()
+    }
+
     /// Returns the outline of the current state.
     pub fn outline(&self) -> Outline {
         let owned = self.slots.owners.values().map(|(_, epoch)| *epoch);
@@ -33,8 +40,12 @@ impl Store {
             keys: self.keys.len() as u64,
             leases: self.leases.len() as u64,
             grants: self.grants,
-            sessions: self.sessions.response_counts().len() as u64,
-            cached_responses: self.sessions.response_counts().sum::<usize>() as u64,
+            sessions: self.open_sessions().len() as u64,
+            session_ids: self
+                .open_sessions()
+                .map(|(id, _)| id)
+                .fold(0, u64::wrapping_add),
+            cached_responses: self.open_sessions().map(|(_, responses)| responses).sum(),
             members: self.members.len() as u64,
             slot_epochs: owned.chain(held).fold(0, u64::wrapping_add),
         }

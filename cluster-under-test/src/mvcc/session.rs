@@ -264,9 +264,11 @@ impl Sessions {
         }
     }
 
-    /// Returns the number of cached responses of each open session.
-    pub(super) fn response_counts(&self) -> impl ExactSizeIterator<Item = usize> {
-        self.open.values().map(|session| session.responses.len())
+    /// Returns the id of each open session, with the number of its cached responses.
+    pub(super) fn response_counts(&self) -> impl ExactSizeIterator<Item = (u64, u64)> {
+        self.open
+            .iter()
+            .map(|(id, session)| (*id, session.responses.len() as u64))
     }
 
     /// Feeds the open sessions to a hash function.

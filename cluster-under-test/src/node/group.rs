@@ -87,7 +87,7 @@ impl<E: Env> Group<E> {
         let (space, votes, metrics) = (log.space(), log.votes(), log.metrics_slot());
         let (pristine, reader) = (log.is_pristine(), log.reader());
         let append_timeout = config.election_timeout_max.max(Duration::from_millis(500));
-        let announced_commit = AnnouncedCommit::default();
+        let announced_commit = AnnouncedCommit::new(observer.clone());
         let network = NetworkFactory::<E> {
             connections: resources.connections.clone(),
             group,
@@ -97,6 +97,7 @@ impl<E: Env> Group<E> {
             commit_delay: config.heartbeat,
             announced_commit: announced_commit.clone(),
             votes: votes.clone(),
+            observer,
         };
         let raft = Raft::<E>::new(
             config.id,

@@ -1,7 +1,7 @@
 //! Tracks the commit index that a leader has sent to its followers.
 
-use super::{convert::append_to_pb, types::Types};
-use crate::{bug::Bug, pb::raft as pb};
+use super::{convert::append_to_pb, report::report_append, types::Types};
+use crate::{bug::Bug, observe::Observer, pb::raft as pb};
 use openraft::raft::AppendEntriesRequest;
 use squall_env::Env;
 use std::sync::{
@@ -13,14 +13,23 @@ use std::sync::{
 ///
 /// Followers may apply the entries up to this index, and expose them to clients, before the leader
 /// does.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub(crate) struct AnnouncedCommit {
     index: Arc<AtomicU64>,
     /// A term, and the entry that the planted bug `commit-old-term` announces in it.
     premature: Arc<Mutex<Option<(u64, pb::LogId)>>>,
+    observer: Arc<dyn Observer>,
 }
 
 impl AnnouncedCommit {
+    pub(crate) fn new(observer: Arc<dyn Observer>) -> AnnouncedCommit {
+        AnnouncedCommit {
+            index: Arc::default(),
+            premature: Arc::default(),
+            observer,
+        }
+    }
+
     /// Converts an append request to protobuf, and records the request's commit index as sent.
     pub(super) fn encode_append<E: Env>(
         &self,
@@ -38,6 +47,7 @@ impl AnnouncedCommit {
         {
             append.leader_commit = Some(id);
         }
+        report_append(&*self.observer, &append);
         append
     }
 

@@ -16,6 +16,7 @@ use super::{
     pending_votes::PendingVotes,
     pipeline::{PeerLink, Pipeline},
     planted,
+    report::report_vote_request,
     snapshot_transfers::SnapshotTransfers,
     stall::StallDetector,
     transport::{Duplicator, PIPELINE_DEPTH, rpc_error},
@@ -25,6 +26,7 @@ use crate::{
     Limit,
     bug::Bug,
     member::{PeerUrls, channel_options, with_deadline, with_group_header},
+    observe::Observer,
     pb::raft::{self as pb, raft_client::RaftClient},
 };
 use bytes::Bytes;
@@ -172,6 +174,7 @@ pub(crate) struct NetworkFactory<E: Env> {
     pub(crate) commit_delay: Duration,
     pub(crate) announced_commit: AnnouncedCommit,
     pub(crate) votes: PendingVotes,
+    pub(crate) observer: Arc<dyn Observer>,
 }
 
 impl<E: Env> NetworkFactory<E> {
@@ -218,6 +221,7 @@ impl<E: Env> NetworkFactory<E> {
                     .then(|| self.connections.acknowledgements.of(addr, self.group)),
             },
             votes: self.votes.clone(),
+            observer: self.observer.clone(),
             grants: E::bug(Bug::StaleVoteCounts)
                 .then(|| self.connections.grants.of(addr, self.group)),
             snapshot_transfers: self.snapshot_transfers.clone(),
@@ -245,6 +249,7 @@ pub(crate) struct Peer<E: Env>(Box<PeerState<E>>);
 struct PeerState<E: Env> {
     link: PeerLink<E>,
     votes: PendingVotes,
+    observer: Arc<dyn Observer>,
     /// Notified of each granted vote. `None` unless the planted bug `stale-vote-counts` is enabled.
     grants: Option<Arc<Notify>>,
     snapshot_transfers: SnapshotTransfers,
@@ -325,6 +330,7 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
             client.vote(with_deadline(duplicate, limit)).await.map(drop)
         });
         let request = with_deadline(vote_request_to_pb::<E>(&rpc), vote_timeout::<E>(&option));
+        report_vote_request(&*self.0.observer, request.get_ref());
         let PeerState {
             link,
             votes,

@@ -10,6 +10,7 @@ use super::{
     },
     handle::Raft,
     pending_votes::PendingVotes,
+    report::{report_append_reply, report_vote_grant},
     transport::decode_appends,
     types::Types,
 };
@@ -178,7 +179,9 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
                 awaited: machine.is_awaited(),
                 ..append_reply_to_pb::<E>(&r)
             };
-            result.map(reply).map_err(raft_error)
+            let reply = result.map(reply).map_err(raft_error)?;
+            report_append_reply(machine.observer(), &reply);
+            Ok(reply)
         });
         let end = stream::once(async move {
             was_rejected
@@ -217,7 +220,9 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
         if !matches!(result, Err(AppendError::HigherVote(_))) {
             self.leader_contact.record::<E>();
         }
-        Ok(Response::new(append_reply_to_pb::<E>(&result)))
+        let reply = append_reply_to_pb::<E>(&result);
+        report_append_reply(self.machine.observer(), &reply);
+        Ok(Response::new(reply))
     }
 
     async fn vote(
@@ -231,6 +236,9 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
             return Err(planted::adopt_term(&self.raft, vote_request).await);
         }
         let reply = self.raft.vote(vote_request).await.map_err(raft_error)?;
+        if reply.vote_granted {
+            report_vote_grant(self.machine.observer(), request.get_ref());
+        }
         Ok(Response::new(vote_reply_to_pb::<E>(&reply)))
     }
 

@@ -128,6 +128,11 @@ impl<E: Env> StateMachine<E> {
         &self.shared.transfers
     }
 
+    /// Returns the observer of this group.
+    pub(crate) fn observer(&self) -> &dyn Observer {
+        &*self.shared.observer
+    }
+
     /// Reports the state that was restored from disk to the observer.
     pub(crate) fn report_restored(&self) {
         let state = self.state();

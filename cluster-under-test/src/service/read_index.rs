@@ -16,7 +16,7 @@ use super::{
     Replica, planted,
     replica::{LeaderError, LeaderHint},
 };
-use crate::{bug::Bug, pb::peer::ReadIndexRequest};
+use crate::{bug::Bug, observe::SentMessage, pb::peer::ReadIndexRequest};
 use futures_util::{StreamExt, stream::FuturesUnordered};
 use openraft_rt::WatchReceiver as _;
 use squall_collections::DynSort;
@@ -48,6 +48,23 @@ impl<E: Env> Replica<E> {
     ///
     /// `requester` is the member that forwarded the read, if any.
     pub(crate) async fn read_index_as_leader(
+        &self,
+        requester: Option<ReadIndexRequest>,
+    ) -> Result<u64, LeaderError> {
+        let observer = self.machine.observer();
+        let (began, term) = (observer.read_began(), self.log.vote_term());
+        let is_forwarded = requester.is_some();
+        let index = self.find_read_index(requester).await?;
+        observer.sent(SentMessage::ReadIndex {
+            term,
+            index,
+            began,
+            is_forwarded,
+        });
+        Ok(index)
+    }
+
+    async fn find_read_index(
         &self,
         requester: Option<ReadIndexRequest>,
     ) -> Result<u64, LeaderError> {

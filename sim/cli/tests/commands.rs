@@ -6,6 +6,7 @@ mod assertions;
 mod availability;
 mod backoff;
 mod binary_reports;
+mod blame;
 mod branches;
 mod budgets;
 mod builds;

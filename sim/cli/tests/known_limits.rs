@@ -110,7 +110,7 @@ fn divergences_in_different_state_are_different_bugs() {
     let first = sweep(&project, "s.yaml --count 3 --bug snapshot-without-leases");
     let reason = first["bugs"][0]["reason"].as_str().unwrap();
     assert!(
-        reason.contains("in their leases") && reason.contains("snapshot"),
+        reason.contains(", lease ") && reason.contains("is absent in the snapshot"),
         "{reason}"
     );
     mark(&project, ids(&first)[0]);

@@ -141,7 +141,7 @@ fn faults_that_only_end_a_process_expose_one_bug_that_needs_a_kill() {
         "3 runs",
         "cause:  needs a kill",
         "n2 broke the rule at",
-        "after its restart",
+        "recovers its state after a restart",
     ];
     only_bug(&project.expect(sweep, 1, &parts));
     project.expect("shrink reports/latest/a/0", 0, &[]);

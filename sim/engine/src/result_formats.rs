@@ -101,6 +101,8 @@ pub fn explain_json(explanation: &Explanation) -> String {
         },
         "cause": explanation.cause,
         "response": null, "targets": null, "inevitable": null, "damage": null, "timing_matters": null,
+        "guilty": null,
+        "trace": explanation.trace.map(|(from, to)| format!("{from}..{to}")),
         "reused": explanation.reused,
         "uncounted": explanation.uncounted,
         "budget_spent": explanation.budget_spent,
@@ -124,6 +126,11 @@ pub fn explain_json(explanation: &Explanation) -> String {
                 fields["violation"] = violation.to_string().into();
                 fields["at_s"] = seconds(*at).into();
                 fields["summary"] = json!(summary);
+            }
+            Finding::Guilty(step) => {
+                let node = step.node.to_string();
+                fields["guilty"] =
+                    json!({ "node": node, "at_s": seconds(step.at), "lines": step.lines });
             }
             Finding::Response {
                 client,

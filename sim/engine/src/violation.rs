@@ -8,11 +8,11 @@ use crate::{
     run::{CheckedRun, first_violation, run_changed},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{History, OpId, Party, SimTime};
+use squall_history::{Entry, History, NodeId, OpId, Party, SimTime};
 use squall_input::atomic;
 use squall_judge::{Finding, SymptomKind, Verdict, Witness, finding_of};
 use squall_report::{
-    KnownFailures, RunFinding, RunResult, RunStatus, cause_of, family_of, fingerprint,
+    CodePlace, KnownFailures, RunFinding, RunResult, RunStatus, cause_of, family_of, fingerprint,
     stable_cause_of, without_line,
 };
 use squall_scenario::{Plan, Regression, shrink::FailingRun};
@@ -176,7 +176,10 @@ impl Target {
         let names = [finding].into_iter().chain(&former);
         let causes = names.flat_map(|named| [stable_cause_of(named), cause_of(named)]);
         let causes = Vec::from_iter(causes.flatten());
-        self.matches(finding.kind, (&causes, family_of(finding)), mentions)
+        // A stored target may name the damage of a guilty step.
+        let damage = finding.witness.damage().map(|damage| damage.kind);
+        let mut kinds = [finding.kind].into_iter().chain(damage);
+        kinds.any(|kind| self.matches(kind, (&causes, family_of(finding)), mentions))
     }
 
     /// Returns whether the result of a run has this violation.
@@ -193,9 +196,15 @@ impl Target {
             let former = Vec::from_iter(finding.former_findings().filter(|_| self.is_stored));
             let causes = [*finding].into_iter().chain(&former).flat_map(causes_in);
             let causes = Vec::from_iter(causes.flatten().map(str::to_string));
-            self.matches(&finding.kind, (&causes, finding.family()), |text| {
-                finding.mentions(text)
-            })
+            let has_kind = |kind: &str| {
+                self.matches(kind, (&causes, finding.family()), |text| {
+                    finding.mentions(text)
+                })
+            };
+            has_kind(&finding.kind)
+                || finding
+                    .former_findings()
+                    .any(|former| has_kind(&former.kind))
         })
     }
 
@@ -226,7 +235,10 @@ impl Target {
         if !self.is_later && self.known_witnesses.is_empty() {
             match first_violation(plan, change, checker, kind, systems)? {
                 Some((first, history)) if self.is(&first) => {
-                    return Ok(Some((Failure::new(self.clone(), &first), history)));
+                    return Ok(Some((
+                        Failure::new(self.clone(), &first, &history),
+                        history,
+                    )));
                 }
                 // The whole run, with a minimized witness, may have another symptom.
                 Some((first, _)) if !self.is_plain() || first.kind == kind => {}
@@ -338,7 +350,7 @@ impl Selection {
                 let (checker, _) =
                     witnesses(checked).find(|(name, _)| *name == target.violation.checker)?;
                 let finding = finding_of(checker, &target.find(checked)?, &checked.run.history);
-                return Some(Failure::new(target.clone(), &finding));
+                return Some(Failure::new(target.clone(), &finding, &checked.run.history));
             }
         }?;
         let finding = finding_of(checker, witness, &checked.run.history);
@@ -347,7 +359,7 @@ impl Selection {
             kind: witness.kind.to_string(),
         });
         target.cause = cause_of(&finding).filter(|_| finding.is_named_property());
-        Some(Failure::new(target, &finding))
+        Some(Failure::new(target, &finding, &checked.run.history))
     }
 }
 
@@ -381,6 +393,21 @@ pub(crate) struct Failure {
     pub(crate) is_loss: bool,
     /// The operations that prove its symptom, if it has one.
     pub(crate) proof: Vec<OpId>,
+    /// The step that the checker blames, if there is one.
+    #[serde(default)]
+    pub(crate) guilty: Option<GuiltyStep>,
+}
+
+/// The step with which a node broke a protocol.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct GuiltyStep {
+    /// The guilty node.
+    pub node: NodeId,
+    /// The time of the step.
+    pub at: SimTime,
+    /// A sentence on the step, and one on the damage that followed it, if there was any.
+    pub lines: Vec<String>,
 }
 
 impl Failure {
@@ -397,7 +424,7 @@ impl Failure {
         run
     }
 
-    fn new(target: Target, finding: &Finding) -> Failure {
+    fn new(target: Target, finding: &Finding, history: &[Entry]) -> Failure {
         let witness = &finding.witness;
         let symptom = &finding.symptom;
         Failure {
@@ -427,6 +454,14 @@ impl Failure {
                 .flat_map(|symptom| &symptom.ops)
                 .map(|op| OpId(*op))
                 .collect(),
+            guilty: witness.blame.as_ref().map(|blame| {
+                let places = CodePlace::of_blame(witness, history).into_iter();
+                GuiltyStep {
+                    node: blame.node,
+                    at: blame.step.t,
+                    lines: places.map(|place| single_line(&place.about)).collect(),
+                }
+            }),
         }
     }
 }

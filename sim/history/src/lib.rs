@@ -59,6 +59,7 @@ mod ownership;
 mod payload;
 mod places;
 mod probed_state;
+mod raft_message;
 mod resend;
 mod rng;
 mod severity;
@@ -112,6 +113,7 @@ pub use places::{
     USUAL_STALL_MAX, is_event_place,
 };
 pub use probed_state::ProbedState;
+pub use raft_message::{LogPosition, RaftMessage};
 pub use resend::{Agreement, Answer, Comparison, OWN_SERVER, ResendRecord, Status, StoreCount};
 pub use rng::{SeededStream, stream};
 pub use severity::{LineSeverity, is_lead, severity_of};

@@ -4,6 +4,7 @@ use crate::error_level::ErrorLevel;
 use crate::log_summary::LogSummary;
 use crate::loss::{Loss, LossStep};
 use crate::places::PlaceProfile;
+use crate::raft_message::RaftMessage;
 use crate::resend::{Comparison, ResendRecord};
 use crate::state_difference::StateDifference;
 use crate::{
@@ -117,6 +118,15 @@ pub enum Notice {
     },
     /// The first difference between replicas that the run could name.
     Diverged(Box<StateDifference>),
+    /// A node has sent a message that its observations so far do not justify.
+    Sent {
+        /// The sender.
+        node: NodeId,
+        /// Its Raft group.
+        group: u64,
+        /// The content that matters to Raft's rules.
+        message: RaftMessage,
+    },
 }
 
 /// The parts of a node's panic or fatal error.
@@ -155,6 +165,7 @@ impl Notice {
             | Notice::Cured { .. }
             | Notice::TooSlow { .. }
             | Notice::Unchecked { .. } => None,
+            Notice::Sent { node, .. } => Some(Party::Node(*node)),
             Notice::Diverged(difference) => Some(Party::Node(difference.later.node)),
             Notice::Execution(record) => Some(Party::Client(record.client)),
         }
@@ -209,6 +220,10 @@ impl fmt::Display for Notice {
             Notice::Unchecked { checker, reason } => {
                 write!(f, "does not test `{checker}`: {reason}")
             }
+            Notice::Sent {
+                group: 0, message, ..
+            } => message.fmt(f),
+            Notice::Sent { group, message, .. } => write!(f, "in group {group}, {message}"),
             Notice::Diverged(difference) => write!(f, "has diverged: {difference}"),
             Notice::Compared(comparison) => write!(f, "was sent {}", comparison.summary),
             Notice::Assertions(_) | Notice::Logs(_) => f.write_str("is at the end of the run"),

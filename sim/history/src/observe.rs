@@ -281,7 +281,7 @@ pub enum Observation {
 impl Observation {
     /// Returns this observation, without any `Group` wrapper, if it concerns the Raft group
     /// `wanted` or the whole node. Returns `None` if it concerns another group.
-    pub(crate) fn for_group(&self, wanted: u64) -> Option<&Observation> {
+    pub fn for_group(&self, wanted: u64) -> Option<&Observation> {
         match self {
             Observation::Group {
                 group,

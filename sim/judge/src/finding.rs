@@ -68,14 +68,18 @@ impl Finding {
         }
     }
 
-    /// Returns this finding with each of its [former](Identity::former) identities.
+    /// Returns this finding with each of its [former](Identity::former) identities. Those include its
+    /// [damage](Witness::damage), which releases up to 0c36d01e reported in place of the guilty step.
     pub fn former_findings(&self) -> impl Iterator<Item = Finding> {
-        self.former.iter().map(|identity| {
+        let damage = self.witness.damage();
+        let damage = damage.map(|damage| Finding::new(self.checker, damage.clone()));
+        let renamed = self.former.iter().map(|identity| {
             let mut former = self.clone().with_identity(identity.clone());
             former.witness.summary = identity.to_string();
             former.describe_crash();
             former
-        })
+        });
+        renamed.chain(damage)
     }
 
     /// Sets the symptom, if this is a crash whose first error is known.

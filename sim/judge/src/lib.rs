@@ -110,4 +110,4 @@ pub use stall::{
 };
 pub use symptom::{Symptom, SymptomKind, symptom_of, symptom_of_model, symptom_of_operation};
 pub use tolerance::{CURABLE, LOST_TOLERANCE, describe_lost_tolerance};
-pub use verdict::{Verdict, VerdictKind, Witness, worst_verdict};
+pub use verdict::{Blame, Verdict, VerdictKind, Witness, worst_verdict};

@@ -143,6 +143,7 @@ pub(crate) fn no_order<'o>(
         ops,
         hosts: Default::default(),
         surviving: why.surviving,
+        blame: None,
     }))
 }
 

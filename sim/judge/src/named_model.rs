@@ -58,5 +58,6 @@ fn first_anomaly(view: &View<'_>, anomalies: Vec<Anomaly>) -> Verdict {
         ops,
         hosts: Default::default(),
         surviving: vec![],
+        blame: None,
     }))
 }

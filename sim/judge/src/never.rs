@@ -251,6 +251,7 @@ fn violation(view: &View<'_>, rule: &Rule<'_>, last: Occurrence, op: Option<OpId
         ops: Vec::from_iter(op),
         hosts: last.1.into_iter().map(Party::Node).collect(),
         surviving: vec![],
+        blame: None,
     }))
 }
 

@@ -182,6 +182,7 @@ fn check(view: &View<'_>) -> Verdict {
                 ops: vec![op],
                 hosts: Default::default(),
                 surviving: vec![],
+                blame: None,
             }));
         }
         match entry.what {

@@ -141,6 +141,7 @@ impl Period {
             ops,
             hosts: self.nodes.iter().copied().map(Party::Node).collect(),
             surviving: vec![],
+            blame: None,
         })))
     }
 }

@@ -1,6 +1,6 @@
 //! The verdict of a checker: `valid`, `invalid` or `unknown`.
 
-use squall_history::{NodeId, OpId, Party, SimTime};
+use squall_history::{Entry, NodeId, OpId, Party, SimTime};
 use squall_linear::PartialLinearization;
 use std::collections::BTreeSet;
 
@@ -24,6 +24,19 @@ pub struct Witness {
     /// For a linearizability violation, the partial linearizations that are consistent with every
     /// response before the violating one.
     pub surviving: Vec<PartialLinearization>,
+    /// The step of one node that broke the rule, if the checker can tell.
+    pub blame: Option<Box<Blame>>,
+}
+
+/// The step with which a node broke a protocol.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Blame {
+    /// The guilty node.
+    pub node: NodeId,
+    /// Its entry in the history. It is earlier than [`Witness::at`] if only later steps prove it wrong.
+    pub step: Entry,
+    /// The checker's first other violation after the step, if the history has one.
+    pub damage: Option<Witness>,
 }
 
 impl Witness {
@@ -37,7 +50,13 @@ impl Witness {
             ops,
             hosts: BTreeSet::new(),
             surviving: vec![],
+            blame: None,
         }
+    }
+
+    /// Returns the violation that followed the guilty step, if there is one.
+    pub fn damage(&self) -> Option<&Witness> {
+        self.blame.as_ref()?.damage.as_ref()
     }
 
     /// Adds to [`hosts`](Witness::hosts).

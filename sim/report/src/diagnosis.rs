@@ -59,8 +59,14 @@ fn with_names(mut lines: Vec<CauseLine>, hints: &Hints) -> Vec<CauseLine> {
 }
 
 /// Returns the lines that say where the bug is, or that this is not known.
-fn where_lines(bug: &Bug<'_>, stacks: &[StackDump], hints: &Hints) -> Vec<CauseLine> {
-    let seen = CodePlace::of_stacks(stacks, None);
+fn where_lines(
+    bug: &Bug<'_>,
+    violation: Option<&Violation>,
+    stacks: &[StackDump],
+    hints: &Hints,
+) -> Vec<CauseLine> {
+    let mut seen = violation.map_or(vec![], |violation| violation.blame.clone());
+    seen.extend(CodePlace::of_stacks(stacks, None));
     let mut lines = match bug.cause() {
         Some(cause) => cause.where_lines(seen),
         None => seen.iter().map(CodePlace::line).collect(),
@@ -216,7 +222,7 @@ impl Sweep {
         let smaller = plan.map(|_| shrunk_dir).or(cause_dir);
         let stacks = stacks.or_else(|| Some(summary(kept)?.stacks(fingerprint)));
         let stacks = stacks.unwrap_or_default();
-        let places = where_lines(bug, &stacks, &hints);
+        let places = where_lines(bug, violation, &stacks, &hints);
         let [mut lines, mut brief] = [
             self.lines_of(bug, violation, origin),
             brief_cause(bug, violation, origin),

@@ -4,7 +4,7 @@
 
 use crate::{
     BinaryDetails, ParseError, RunReport,
-    bugs::{Cause, CauseLine, Extent},
+    bugs::{Cause, CauseLine, CodePlace, Extent},
     cause::{cause_of, is_named_property, of_summary},
     chart::sorted_violations,
     fingerprint,
@@ -66,6 +66,9 @@ pub(crate) struct Violation {
     /// A sentence on the latest journal that was aborted before the violation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) aborted_journal: Option<String>,
+    /// The guilty step and its damage, if the checker blames one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) blame: Vec<CodePlace>,
 }
 
 impl Violation {
@@ -251,6 +254,7 @@ impl FailureSummary {
                 lost_file_operations: None,
                 tested_cause: None,
                 aborted_journal: describe_latest_abort(history, witness.at),
+                blame: CodePlace::of_blame(witness, history),
             });
         }
         let main = fingerprint(&report.verdicts).unwrap_or_default();
@@ -311,6 +315,11 @@ impl FailureSummary {
     pub fn cause_text(&self) -> Option<String> {
         let main = self.violations.first()?;
         let mut sections = Vec::new();
+        let mut tested = main.tested_cause.iter().flat_map(|tested| &tested.0.code);
+        let is_cited = tested.any(|place| place.is_blame);
+        let blame = main.blame.iter().filter(|_| !is_cited);
+        let blame = String::from_iter(blame.map(|place| format!("  {}\n", flat(&place.about))));
+        sections.extend((!blame.is_empty()).then(|| format!("Guilty step:\n{blame}")));
         if main.tested_cause.is_some() {
             let lines = String::from_iter(main.cause_lines().iter().map(ToString::to_string));
             sections.push(format!("Found by experiment:\n{lines}"));
@@ -510,6 +519,7 @@ mod tests {
             ops,
             hosts: squall_judge::stored::hosts_in(summary).collect(),
             surviving: vec![],
+            blame: None,
         };
         let results = CheckResults {
             verdicts: vec![("log", Verdict::Invalid(Box::new(witness)))],
@@ -545,6 +555,7 @@ mod tests {
                 ops: vec![],
                 hosts: Default::default(),
                 surviving: vec![],
+                blame: None,
             };
             finding_of("log", &witness, &[])
         };

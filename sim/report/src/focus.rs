@@ -43,10 +43,15 @@ impl Focus {
             Vec::from_iter(offending.map(|op| op.id)),
             String::new(),
         );
-        let mut nodes = [&request, witness]
+        let involved = [&request, witness]
             .into_iter()
             .flat_map(|it| involved_nodes(history, it));
-        let shortly_before = SimTime(witness.at.0.saturating_sub(LEAD.as_nanos() as u64));
+        let mut nodes = witness.blame.iter().map(|blame| blame.node).chain(involved);
+        let start = witness
+            .blame
+            .as_ref()
+            .map_or(witness.at, |blame| blame.step.t);
+        let shortly_before = SimTime(start.0.saturating_sub(LEAD.as_nanos() as u64));
         Some(Focus {
             node: nodes.find(|node| *node != NodeId::NONE),
             before: offending.map_or(shortly_before, |op| op.invoked),

@@ -53,6 +53,8 @@ pub(crate) struct StoryLine {
 /// The reasons to include a line in a narrative, most important first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Reason {
+    /// The checker blames this step.
+    GuiltyStep,
     /// The line describes a node's action at the time of the violation.
     Culprit,
     WitnessOperation,
@@ -85,7 +87,7 @@ impl Reason {
             | Reason::FaultEnd
             | Reason::Routine
             | Reason::Operation => 2,
-            Reason::Heal | Reason::FailedOperation => 1,
+            Reason::GuiltyStep | Reason::Heal | Reason::FailedOperation => 1,
         }
     }
 }
@@ -190,7 +192,7 @@ pub(crate) fn narrative(
     let view = View::new(history);
     let before = &history[..end];
     let mut candidates = node_candidates(before, witness, involved);
-    let has_culprit = candidates.iter().any(|c| c.reason == Reason::Culprit);
+    let has_culprit = candidates.iter().any(|c| c.reason <= Reason::Culprit);
     candidates.extend(operation_candidates(
         before,
         view.ops(),
@@ -219,7 +221,7 @@ pub(crate) fn narrative(
             Subject::Heal => ("heal".to_string(), "the fault phase ends".to_string()),
         };
         let kind = match candidate.reason {
-            Reason::Culprit | Reason::WitnessOperation => LineKind::Witness,
+            Reason::GuiltyStep | Reason::Culprit | Reason::WitnessOperation => LineKind::Witness,
             Reason::Fault => LineKind::Fault,
             _ => LineKind::Context,
         };
@@ -248,7 +250,9 @@ fn node_candidates<'h>(
 ) -> Vec<Candidate<'h>> {
     let is_involved = |node: NodeId| involved.is_empty() || involved.contains(&node);
     let reason_for = |entry: &Entry, is_involved: bool, usual: Option<Reason>| {
-        if !witness.ops.is_empty() {
+        if witness.blame.iter().any(|blame| blame.step == *entry) {
+            Some(Reason::GuiltyStep)
+        } else if !witness.ops.is_empty() {
             // If operations show the violation, a node's routine work does not explain it.
             usual.filter(|reason| *reason != Reason::Routine)
         } else if entry.t == witness.at && is_involved {

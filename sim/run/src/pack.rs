@@ -439,6 +439,28 @@ impl Reporter {
         }
     }
 
+    /// Returns the highest index that any replica of `group` has passed to
+    /// [`compare_state`](Self::compare_state), or 0.
+    pub fn highest_applied(&self, group: u64) -> u64 {
+        let states = self.context.replica_states.lock();
+        states
+            .expect("this mutex is never poisoned")
+            .highest_index(group)
+    }
+
+    /// Like [`report`](Self::report), for a message that the node sends in its Raft group `group`.
+    pub fn report_sent(&self, group: u64, message: squall_history::RaftMessage) {
+        let node = self.node;
+        self.record(
+            Notice::Sent {
+                node,
+                group,
+                message,
+            }
+            .into(),
+        );
+    }
+
     fn record(&self, what: EntryKind) {
         let machine = &self.context.machine;
         if machine.incarnation(machine.node(self.node)) == Some(self.incarnation) {

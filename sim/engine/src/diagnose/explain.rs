@@ -9,11 +9,14 @@ mod faults;
 mod finding;
 mod response;
 mod runner;
+mod window;
 
 pub use crate::lab::experiment::Tally;
+pub use crate::violation::GuiltyStep;
 pub use faults::{FaultResult, FaultRole};
 pub use finding::{ExplainEvent, Finding, PlanOrigin, Search, Threshold};
 pub(crate) use response::TraceResponseJob;
+pub(crate) use window::TraceWindowJob;
 
 use super::{
     reduce::{cause_run, reduce},
@@ -69,6 +72,8 @@ pub struct Explanation {
     pub findings: Vec<Finding>,
     /// The interval in which the failure becomes unavoidable, if it was found.
     pub damage: Option<(SimTime, SimTime)>,
+    /// An interval with messages that holds the guilty step, or else `damage`.
+    pub(crate) trace: Option<(SimTime, SimTime)>,
     /// The number of runs.
     pub runs: usize,
     /// The CPU-seconds that the runs used.
@@ -90,7 +95,7 @@ pub struct Explanation {
 
 impl Explanation {
     /// Returns the closing text of the report: the number and CPU time of the runs, and a command
-    /// that traces the interval in which the failure becomes unavoidable.
+    /// that traces the guilty step, or else the interval in which the failure becomes unavoidable.
     pub fn footer(&self) -> String {
         let note = match (self.cancelled, self.budget_spent) {
             (true, _) => " (interrupted: the results are partial)",
@@ -111,17 +116,20 @@ impl Explanation {
                 .iter()
                 .map(|warning| format!("Warning: {warning}\n")),
         );
-        if let Some((from, to)) = self.damage {
+        if let Some((from, to)) = self.trace {
             // Given an archive, `replay` would run the original plan.
             let (first_step, plan) = match self.origin {
                 PlanOrigin::ShrunkInArchive => (", unpack the archive and run", "plan.min.yaml"),
                 _ => ("", self.plan_name.as_str()),
             };
             let replay = CommandLine::replay(plan).option("--trace", format!("{from}..{to}"));
-            text += &format!(
-                "To see the messages sent as the failure becomes unavoidable{first_step}:\n  \
-                 {replay}\n"
-            );
+            let is_step = |finding: &Finding| matches!(finding, Finding::Guilty(_));
+            let moment = if self.findings.iter().any(is_step) {
+                "around the guilty step"
+            } else {
+                "as the failure becomes unavoidable"
+            };
+            text += &format!("To see the messages sent {moment}{first_step}:\n  {replay}\n");
         }
         text
     }
@@ -243,19 +251,30 @@ pub fn explain(
         at: failure.at,
         summary: failure.summary.clone(),
     });
+    if let Some(step) = &failure.guilty {
+        runner.report(Finding::Guilty(step.clone()));
+    }
     let cause = reduced.map(|reduced| reduced.cause);
     response::trace_response(&mut runner, &plan, Response::of(&failure, &history))?;
-    experiments::report_cause(&mut runner, &original, cause.as_ref());
+    experiments::report_cause(
+        &mut runner,
+        &original,
+        cause.as_ref(),
+        failure.guilty.as_ref(),
+    );
     let reused = experiments::measure_rate(&mut runner, &original, store)?;
     experiments::test_targets(&mut runner, &plan, &history);
     runner.budget = budget;
-    let damage = experiments::test_timing(&mut runner, &plan, failure.at);
+    let damage = experiments::test_timing(&mut runner, &plan, &failure);
+    let moment = failure.guilty.as_ref().map(|step| window::around(step.at));
+    let trace = window::with_messages(&mut runner, &plan, moment.or(damage))?;
     if let Some(aborted) = runner.lab.missing_file {
         return Err(Error::Aborted(aborted));
     }
     Ok(Explanation {
         findings: runner.findings,
         damage,
+        trace,
         runs: runner.lab.runs,
         cpu_s: budget.used_s(),
         budget_spent: budget.used_share() >= 1.0,

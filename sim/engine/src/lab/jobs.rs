@@ -8,7 +8,7 @@ use crate::{
     },
     diagnose::{
         cause::{ObserveJob, OutputJob, SaveCauseJob},
-        explain::TraceResponseJob,
+        explain::{TraceResponseJob, TraceWindowJob},
         shrink::{CandidateJob, SaveTracedJob},
     },
     guard::regression::survey::SurveyJob,
@@ -50,6 +50,7 @@ const JOBS: &[Entry] = &[
     entry::<SaveTracedJob>(),
     entry::<SurveyJob>(),
     entry::<TraceResponseJob>(),
+    entry::<TraceWindowJob>(),
     entry::<TrialJob>(),
 ];
 

@@ -119,6 +119,7 @@ mod tests {
                 ops: vec![],
                 hosts: Default::default(),
                 surviving: vec![],
+                blame: None,
             }))
         },
     }];

@@ -99,6 +99,8 @@ fn as_state(notice: &Notice) -> Option<EntryKind> {
         // These repeat or annotate other entries, and reading the output does not change a run.
         Notice::Exit { .. } | Notice::Execution(_) | Notice::Logs(_) => return None,
         Notice::Unnoticed { .. } | Notice::Unfinished { .. } | Notice::Diverged(_) => return None,
+        // Earlier releases did not record these, and what a message causes has its own entries.
+        Notice::Sent { .. } => return None,
         Notice::Incident { incident, .. } => {
             let mut state = under(INCIDENT, incident);
             if let Value::Object(fields) = &mut state[INCIDENT] {

@@ -11,6 +11,7 @@ mod contents;
 mod failure;
 mod final_reads;
 mod final_rounds;
+mod justified;
 mod measures;
 mod methods;
 mod params;
@@ -25,10 +26,11 @@ pub use suite::EtcdSuite;
 pub use transport::{EtcdTransport, simulated_client};
 
 use contents::contents;
-use measures::measures;
+use justified::Justified;
+use measures::{StoreItems, measures};
 use squall_cluster::{
     Bug, Failpoint as ClusterFailpoint, LogMark as Mark, Node, NodeConfig, Observer, RaftRole,
-    StartError, mvcc::Store,
+    SentMessage, StartError, mvcc::Store,
 };
 use squall_env::Env;
 use squall_etcd_model::{
@@ -44,7 +46,7 @@ use squall_run::{
     Profile, ReplicaState, Reporter, SimEnv, System,
 };
 use std::{
-    sync::{Arc, OnceLock},
+    sync::{Arc, Mutex, MutexGuard, OnceLock},
     time::Duration,
 };
 use store_hash::full_hash;
@@ -182,6 +184,7 @@ impl Nodes for ClusterNodes {
             let observer = Arc::new(HistoryObserver {
                 reporter: node.reporter.clone(),
                 group: 0,
+                justified: Mutex::default(),
             });
             // Like `squall-node`, listen for the shutdown signal before starting, and act on it
             // only once the node has started.
@@ -325,10 +328,16 @@ fn of_group(group: u64, observation: Observation) -> Observation {
 struct HistoryObserver {
     reporter: Reporter,
     group: u64,
+    justified: Mutex<Justified>,
 }
 
 impl HistoryObserver {
+    fn justified(&self) -> MutexGuard<'_, Justified> {
+        self.justified.lock().expect("this mutex is never poisoned")
+    }
+
     fn report(&self, observation: Observation) {
+        self.justified().observe(&observation);
         self.reporter.report(of_group(self.group, observation));
     }
 }
@@ -342,7 +351,19 @@ impl Observer for HistoryObserver {
         Arc::new(HistoryObserver {
             reporter: self.reporter.clone(),
             group,
+            justified: Mutex::default(),
         })
+    }
+
+    fn sent(&self, message: SentMessage) {
+        let unjustified = self.justified().unjustified(message);
+        if let Some(message) = unjustified {
+            self.reporter.report_sent(self.group, message);
+        }
+    }
+
+    fn read_began(&self) -> u64 {
+        self.reporter.highest_applied(self.group)
     }
 
     fn vote(&self, term: u64, voted_for: u64, committed: bool) {
@@ -423,6 +444,7 @@ impl Observer for HistoryObserver {
             index,
             is_from_snapshot: false,
             measures: &measures(store),
+            items: &StoreItems(store),
         });
     }
 
@@ -432,6 +454,7 @@ impl Observer for HistoryObserver {
             index,
             is_from_snapshot: true,
             measures: &measures(store),
+            items: &StoreItems(store),
         });
     }
 

@@ -1,16 +1,23 @@
-//! Names the numbers by which a run finds the part of the store in which replicas diverge.
+//! Names the numbers by which a run finds the part of the store in which replicas diverge, and the
+//! keys, leases and sessions that those count.
 
 use squall_cluster::mvcc::{Outline, Store};
-use squall_run::StateMeasure;
+use squall_history::abbreviate;
+use squall_run::{ItemId, ReplicaItems, StateItems, StateMeasure};
+
+const KEYS: &str = "keys";
+const LEASES: &str = "leases";
+const SESSIONS: &str = "sessions";
 
 /// Returns the measures of `store`. The keys come after the parts whose divergence also changes keys.
-pub(crate) fn measures(store: &Store) -> [StateMeasure; 8] {
+pub(crate) fn measures(store: &Store) -> [StateMeasure; 9] {
     let Outline {
         revision,
         keys,
         leases,
         grants,
         sessions,
+        session_ids,
         cached_responses,
         members,
         slot_epochs,
@@ -19,15 +26,59 @@ pub(crate) fn measures(store: &Store) -> [StateMeasure; 8] {
     [
         measure("shards", "the sum of the shards' epochs", slot_epochs),
         measure("members", "the number of members", members),
-        measure("leases", "the number of leases", leases),
-        measure("leases", "the number of leases ever granted", grants),
-        measure("sessions", "the number of sessions", sessions),
-        measure(
-            "sessions",
-            "the number of cached responses",
-            cached_responses,
-        ),
-        measure("keys", "the revision", revision),
-        measure("keys", "the number of keys", keys),
+        measure(LEASES, "the number of leases", leases),
+        measure(LEASES, "the number of leases ever granted", grants),
+        measure(SESSIONS, "the number of sessions", sessions),
+        measure(SESSIONS, "the sum of the sessions' ids", session_ids),
+        measure(SESSIONS, "the number of cached responses", cached_responses),
+        measure(KEYS, "the revision", revision),
+        measure(KEYS, "the number of keys", keys),
     ]
+}
+
+/// The leases and the sessions of a store, and the keys that its latest revision changed.
+pub(crate) struct StoreItems<'s>(pub(crate) &'s Store);
+
+impl ReplicaItems for StoreItems<'_> {
+    fn items(&self, part: &str) -> StateItems {
+        let StoreItems(store) = self;
+        match part {
+            KEYS => {
+                let revision = store.revision();
+                let keys = store
+                    .changes(revision)
+                    .map(|change| ItemId::Bytes(change.key[..].into()));
+                keys.map(|key| (key, revision.unsigned_abs())).collect()
+            }
+            LEASES => store
+                .leases()
+                .iter()
+                .map(|(id, lease)| (ItemId::Number(id.cast_unsigned()), lease.ttl.unsigned_abs()))
+                .collect(),
+            SESSIONS => store
+                .open_sessions()
+                .map(|(id, responses)| (ItemId::Number(id), responses))
+                .collect(),
+            _ => vec![],
+        }
+    }
+
+    fn name(&self, part: &str, id: &ItemId) -> String {
+        match id {
+            ItemId::Bytes(key) => format!("key `{}`", abbreviate(&String::from_utf8_lossy(key))),
+            ItemId::Number(id) if part == LEASES => format!("lease {id:x}"),
+            ItemId::Number(id) => format!("session {id}"),
+        }
+    }
+
+    fn describe(&self, part: &str, value: Option<u64>) -> String {
+        match (part, value) {
+            (KEYS, Some(revision)) => format!("at revision {revision}"),
+            (KEYS, None) => "at an earlier revision or absent".to_string(),
+            (_, None) => "absent".to_string(),
+            (LEASES, Some(ttl)) => format!("granted for {ttl} s"),
+            (_, Some(1)) => "open with 1 cached response".to_string(),
+            (_, Some(responses)) => format!("open with {responses} cached responses"),
+        }
+    }
 }

@@ -65,6 +65,9 @@ pub struct CodePlace {
     /// The calls that led to it, innermost first, if the program has symbols.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub frames: Vec<String>,
+    /// True for a guilty step, and for its damage.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_blame: bool,
 }
 
 /// The results of one experiment under several timings.

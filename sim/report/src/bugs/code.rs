@@ -9,9 +9,10 @@ use crate::{
     stacks::{is_idle, is_in_runtime, own_frames},
 };
 use squall_history::{
-    Entry, EntryKind, FileCallRecord, Observation, Party,
+    Entry, EntryKind, FileCallRecord, Observation,
     stacks::{DumpReason, Stack, StackDump},
 };
+use squall_judge::Witness;
 use std::time::Duration;
 
 /// The time after a restart in which a step probably depends on what the node has recovered.
@@ -28,35 +29,53 @@ impl CodePlace {
         CodePlace {
             about,
             frames: stack.map_or(vec![], own_frames),
+            is_blame: false,
         }
     }
 
-    /// Describes the last entry of `history`, a step of a node with which a rule was broken.
-    pub fn of_step(history: &[Entry]) -> Option<CodePlace> {
-        let entry = history.last()?;
-        let (node, step) = match &entry.what {
-            EntryKind::Node { node, saw } => (*node, node_log::describe(saw)),
-            EntryKind::Notice(notice) => match notice.host()? {
-                Party::Node(node) => (node, notice.to_string()),
-                Party::Client(_) => return None,
-            },
-            _ => return None,
+    /// Describes the guilty step of `witness`, and then the damage that followed it. The list is empty
+    /// if the witness blames no step.
+    pub fn of_blame(witness: &Witness, history: &[Entry]) -> Vec<CodePlace> {
+        let Some(blame) = &witness.blame else {
+            return vec![];
         };
-        let mut recent = history
+        let (node, at) = (blame.node, blame.step.t);
+        let is_restart = |entry: &Entry| matches!(entry.what, EntryKind::Node { node: own, saw: Observation::Booted { incarnation: 2.., .. } } if own == node);
+        let step = match &blame.step.what {
+            _ if is_restart(&blame.step) => "recovers its state after a restart".to_string(),
+            EntryKind::Node { saw, .. } => node_log::describe(saw),
+            EntryKind::Notice(notice) => notice.to_string(),
+            _ => return vec![],
+        };
+        let earlier = &history[..history.partition_point(|entry| entry.t <= at)];
+        let mut recent = earlier
             .iter()
             .rev()
-            .take_while(|it| entry.t <= it.t + RECOVERY);
-        let restart = recent.find(|it| {
-            matches!(it.what, EntryKind::Node { node: own, saw: Observation::Booted { incarnation: 2.., .. } } if own == node)
+            .take_while(|entry| at <= entry.t + RECOVERY);
+        let restart = recent
+            .find(|entry| is_restart(entry))
+            .filter(|entry| **entry != blame.step);
+        let restart = restart.map_or(String::new(), |entry| {
+            format!(", after its restart at {},", seconds(entry.t))
         });
-        let restart = restart.map_or(String::new(), |it| {
-            format!(", after its restart at {},", seconds(it.t))
+        let guilt = format!(
+            "{node} broke the rule at {}{restart} with this step: {step}",
+            seconds(at)
+        );
+        let damage = witness.damage().map(|damage| {
+            format!(
+                "the damage followed at {}: {}",
+                seconds(damage.at),
+                damage.summary
+            )
         });
-        let at = seconds(entry.t);
-        Some(CodePlace::new(
-            format!("{node} broke the rule at {at}{restart} with this step: {step}"),
-            None,
-        ))
+        let places = [guilt].into_iter().chain(damage);
+        places
+            .map(|about| CodePlace {
+                is_blame: true,
+                ..CodePlace::new(about, None)
+            })
+            .collect()
     }
 
     /// Describes the crashed or stuck threads in `dumps`, and the last threads that were held. With a

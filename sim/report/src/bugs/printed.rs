@@ -39,7 +39,11 @@ fn last_traceback(lines: &[&str]) -> Option<CodePlace> {
     let frames = lines[lines.iter().rposition(is_start)?..].iter().rev();
     let frames = Vec::from_iter(frames.filter_map(|it| python_frame(it)).take(FRAMES_MAX));
     let about = "Python raised the exception".to_string();
-    (!frames.is_empty()).then_some(CodePlace { about, frames })
+    (!frames.is_empty()).then_some(CodePlace {
+        about,
+        frames,
+        is_blame: false,
+    })
 }
 
 /// Parses a frame of Go's race detector, which has two lines, or of ThreadSanitizer.
@@ -81,6 +85,7 @@ fn racing_accesses(lines: &[&str]) -> Vec<CodePlace> {
         Some(CodePlace {
             about,
             frames: frames.collect(),
+            is_blame: false,
         })
     });
     accesses

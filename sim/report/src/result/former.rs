@@ -1,5 +1,5 @@
-//! The names that release 0c36d01e gave the failure of a program. Stored known failures and regressions
-//! have those, and each stands for all the failures that it included.
+//! The names that release 0c36d01e gave the failure of a program, or a violation of `raft`. Stored known
+//! failures and regressions have those, and each stands for all the failures that it included.
 
 use super::RunFinding;
 use serde::{Deserialize, Serialize};
@@ -9,6 +9,9 @@ use squall_judge::Finding;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct FormerName {
     fingerprint: String,
+    /// The kind of violation, if it was another one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    kind: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     stable_name: Option<String>,
     /// The text that the `witness` of a known failure may quote.
@@ -22,6 +25,7 @@ impl FormerName {
             FormerName {
                 summary: format!("{}\n{}", found.summary, found.reason()),
                 fingerprint: found.fingerprint,
+                kind: Some(found.kind).filter(|kind| kind != finding.kind),
                 stable_name: found.stable_name,
             }
         };
@@ -40,6 +44,7 @@ impl RunFinding {
     pub fn former_findings(&self) -> impl Iterator<Item = RunFinding> {
         self.former.iter().map(|former| RunFinding {
             fingerprint: former.fingerprint.clone(),
+            kind: former.kind.as_ref().unwrap_or(&self.kind).clone(),
             stable_name: former.stable_name.clone(),
             former: Vec::new(),
             ..self.clone()

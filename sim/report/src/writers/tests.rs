@@ -54,6 +54,7 @@ fn violation(why: &str) -> Verdict {
         ops: vec![OpId(3)],
         hosts: squall_judge::stored::hosts_in(why).collect(),
         surviving: vec![],
+        blame: None,
     }))
 }
 
@@ -465,6 +466,7 @@ fn page_of_long_run_keeps_events_before_the_violation() {
         ops: vec![],
         hosts: Default::default(),
         surviving: vec![],
+        blame: None,
     };
     let lines = crate::chart::chart(&report(Verdict::Invalid(Box::new(late))), &history).told;
     assert_eq!(
@@ -713,6 +715,7 @@ fn a_run_fits_into_a_terminal() {
         ops,
         hosts: Default::default(),
         surviving: vec![],
+        blame: None,
     };
     for columns in [80, 120] {
         let report = RunReport {
@@ -771,6 +774,7 @@ fn page_draws_the_surviving_order() {
         ops,
         hosts: Default::default(),
         surviving,
+        blame: None,
     };
     let report = report(Verdict::Invalid(Box::new(witness)));
     let page = Format::named("html")

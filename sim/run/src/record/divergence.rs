@@ -19,8 +19,33 @@ pub struct StateMeasure {
     pub value: u64,
 }
 
+/// The identity of one thing in a part of the state.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ItemId {
+    /// A numeric id.
+    Number(u64),
+    /// A name.
+    Bytes(Box<[u8]>),
+}
+
+/// Things in one part of the state, each with a number that is equal on all replicas.
+pub type StateItems = Vec<(ItemId, u64)>;
+
+/// The things that a replica holds, by which a divergence is named more exactly than by a measure.
+pub trait ReplicaItems {
+    /// Returns the things in `part`, or only those that changed last. This is called only if a measure
+    /// of that part has changed. The measures name a divergence if these things do not differ.
+    fn items(&self, part: &str) -> StateItems;
+
+    /// Returns the name of a thing in reports.
+    fn name(&self, part: &str, id: &ItemId) -> String;
+
+    /// Returns the words that follow "is" for a thing with this number, or for one that is not listed.
+    fn describe(&self, part: &str, value: Option<u64>) -> String;
+}
+
 /// The state of a replica at one log index.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy)]
 pub struct ReplicaState<'m> {
     /// The replica group.
     pub group: u64,
@@ -30,6 +55,8 @@ pub struct ReplicaState<'m> {
     pub is_from_snapshot: bool,
     /// The same measures in each report. The first that differs names a divergence.
     pub measures: &'m [StateMeasure],
+    /// The things that the measures count.
+    pub items: &'m dyn ReplicaItems,
 }
 
 /// The first report for each recent index of one group, in a ring.
@@ -39,6 +66,74 @@ struct FirstReports {
     origins: Vec<Option<(u64, NodeId)>>,
     /// The measures of all slots, one after the other.
     values: Vec<u64>,
+    /// The things in each part, at the recent indexes at which its measures changed.
+    items: BTreeMap<&'static str, BTreeMap<u64, StateItems>>,
+    highest_index: u64,
+}
+
+impl FirstReports {
+    /// Returns the node that first reported `index`, and its `width` measures.
+    fn at(&self, index: u64, width: usize) -> Option<(NodeId, &[u64])> {
+        let slot = slot_of(index);
+        let (_, node) = (*self.origins.get(slot)?).filter(|(own, _)| *own == index)?;
+        Some((node, &self.values[slot * width..][..width]))
+    }
+
+    fn insert(&mut self, node: NodeId, state: &ReplicaState<'_>) {
+        let width = state.measures.len();
+        let mut listed = None;
+        for (position, measure) in state.measures.iter().enumerate() {
+            let previous = state
+                .index
+                .checked_sub(1)
+                .and_then(|index| self.at(index, width));
+            let is_same = previous.is_some_and(|(_, values)| values[position] == measure.value);
+            if is_same || listed.replace(measure.part) == Some(measure.part) {
+                continue;
+            }
+            let changes = self.items.entry(measure.part).or_default();
+            changes.insert(state.index, state.items.items(measure.part));
+            if changes.len() > COMPARED_INDEXES_MAX {
+                changes.pop_first();
+            }
+        }
+        let slot = slot_of(state.index);
+        if self.origins.len() <= slot {
+            self.origins.resize(slot + 1, None);
+            self.values.resize((slot + 1) * width, 0);
+        }
+        self.origins[slot] = Some((state.index, node));
+        for (value, measure) in self.values[slot * width..].iter_mut().zip(state.measures) {
+            *value = measure.value;
+        }
+    }
+
+    /// Returns a thing in `part` that differs in `state`, and its two descriptions. Of several, it is
+    /// the one with the greatest number.
+    fn differing_item(
+        &self,
+        part: &str,
+        state: &ReplicaState<'_>,
+    ) -> Option<(String, [String; 2])> {
+        let (_, earlier) = self.items.get(part)?.range(..=state.index).next_back()?;
+        let later = state.items.items(part);
+        let mut values = BTreeMap::<&ItemId, [Option<u64>; 2]>::new();
+        for (side, items) in [earlier, &later].into_iter().enumerate() {
+            for (id, value) in items {
+                values.entry(id).or_default()[side] = Some(*value);
+            }
+        }
+        let differing = values
+            .into_iter()
+            .filter(|(_, [earlier, later])| earlier != later);
+        let (id, values) = differing.max_by_key(|(_, [earlier, later])| *earlier.max(later))?;
+        let descriptions = values.map(|value| state.items.describe(part, value));
+        Some((state.items.name(part, id), descriptions))
+    }
+}
+
+fn slot_of(index: u64) -> usize {
+    (index % COMPARED_INDEXES_MAX as u64) as usize
 }
 
 /// The recent states of each replica group, until two of them differ.
@@ -49,46 +144,49 @@ pub(crate) struct ReplicaStates {
 }
 
 impl ReplicaStates {
+    /// Returns the highest index that any replica of `group` has reported, or 0.
+    pub(crate) fn highest_index(&self, group: u64) -> u64 {
+        self.groups
+            .get(&group)
+            .map_or(0, |reports| reports.highest_index)
+    }
+
     /// Returns how `state` differs from the first one at its index, if it is the first to differ.
     pub(crate) fn compare(
         &mut self,
         node: NodeId,
         state: &ReplicaState<'_>,
     ) -> Option<StateDifference> {
+        let reports = self.groups.entry(state.group).or_default();
+        reports.highest_index = reports.highest_index.max(state.index);
         if self.has_diverged {
             return None;
         }
-        let reports = self.groups.entry(state.group).or_default();
-        let slot = (state.index % COMPARED_INDEXES_MAX as u64) as usize;
-        let width = state.measures.len();
-        if reports.origins.len() <= slot {
-            reports.origins.resize(slot + 1, None);
-            reports.values.resize((slot + 1) * width, 0);
-        }
-        let values = &mut reports.values[slot * width..][..width];
-        let Some((_, first)) = reports.origins[slot].filter(|(index, _)| *index == state.index)
-        else {
-            reports.origins[slot] = Some((state.index, node));
-            for (value, measure) in values.iter_mut().zip(state.measures) {
-                *value = measure.value;
-            }
+        let Some((first, values)) = reports.at(state.index, state.measures.len()) else {
+            reports.insert(node, state);
             return None;
         };
-        let mut pairs = state.measures.iter().zip(&*values);
+        let mut pairs = state.measures.iter().zip(values);
         let (measure, earlier) = pairs.find(|(measure, earlier)| measure.value != **earlier)?;
         self.has_diverged = true;
+        let counts = || {
+            (
+                measure.name.to_string(),
+                [*earlier, measure.value].map(|count| count.to_string()),
+            )
+        };
+        let (name, [earlier, later]) = reports
+            .differing_item(measure.part, state)
+            .unwrap_or_else(counts);
         Some(StateDifference {
             part: Some(measure.part.to_string()),
-            name: measure.name.to_string(),
+            name,
             index: state.index,
             earlier: ReplicaValue {
                 node: first,
-                value: earlier.to_string(),
+                value: earlier,
             },
-            later: ReplicaValue {
-                node,
-                value: measure.value.to_string(),
-            },
+            later: ReplicaValue { node, value: later },
             is_from_snapshot: state.is_from_snapshot,
         })
     }
@@ -145,6 +243,55 @@ mod tests {
     use super::*;
     use serde_json::json;
 
+    /// Ids and their numbers, which are the same in every part.
+    struct Listed<'i>(&'i [(u64, u64)]);
+
+    impl ReplicaItems for Listed<'_> {
+        fn items(&self, _part: &str) -> StateItems {
+            self.0
+                .iter()
+                .map(|(id, value)| (ItemId::Number(*id), *value))
+                .collect()
+        }
+
+        fn name(&self, _part: &str, id: &ItemId) -> String {
+            format!("{id:?}")
+        }
+
+        fn describe(&self, _part: &str, value: Option<u64>) -> String {
+            format!("{value:?}")
+        }
+    }
+
+    #[test]
+    fn a_difference_names_the_item_as_it_was_at_that_index() {
+        let mut states = ReplicaStates::default();
+        let mut compare = |node, index, items: &[(u64, u64)]| {
+            let measure = StateMeasure {
+                part: "notes",
+                name: "the count",
+                value: items.len() as u64,
+            };
+            let state = ReplicaState {
+                group: 0,
+                index,
+                is_from_snapshot: false,
+                measures: &[measure],
+                items: &Listed(items),
+            };
+            states
+                .compare(NodeId(node), &state)
+                .map(|difference| difference.to_string())
+        };
+        assert_eq!(compare(1, 4, &[(7, 9)]), None);
+        assert_eq!(compare(1, 5, &[(7, 9), (8, 3)]), None);
+        assert_eq!(compare(1, 6, &[(7, 9), (8, 3)]), None);
+        assert_eq!(compare(1, 7, &[]), None);
+        let named = "at index 6, Number(8) was Some(3) on n1, but is None on n2";
+        assert_eq!(compare(2, 6, &[(7, 9)]).as_deref(), Some(named));
+        assert_eq!([0, 1].map(|group| states.highest_index(group)), [7, 0]);
+    }
+
     #[test]
     fn only_the_first_measure_that_differs_at_one_index_of_one_group_is_named() {
         let mut states = ReplicaStates::default();
@@ -159,6 +306,7 @@ mod tests {
                 index,
                 is_from_snapshot: false,
                 measures: &[measure("leases", leases), measure("keys", keys)],
+                items: &Listed(&[]),
             };
             states
                 .compare(NodeId(node), &state)

@@ -16,16 +16,15 @@ use crate::{
     },
     later::{BRIEF, add_later_violations},
     run::TestedCause,
-    run::{CheckedRun, Recording, StopAt, recording::make_relative, run_changed},
+    run::{Recording, StopAt, recording::make_relative, run_changed},
     violation::{Failure, Selection, Target},
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::Collect;
 use squall_history::{
-    Comparison, Entry, EntryKind, FileCallRecord, LostOperation, Party, SimTime, View,
+    Comparison, Entry, EntryKind, FileCallRecord, LostOperation, Party, SimTime,
     calls::site_pattern, resent, stacks::DumpReason,
 };
-use squall_judge::{Verdict, check_all};
 use squall_report::{
     Cause, CodePlace, FileSite, FiredFault, LogTemplates, Place, RunFinding, RunResult,
     fired_faults, stalled_functions,
@@ -276,24 +275,6 @@ impl Job for OutputJob {
     }
 }
 
-/// Returns the history up to the first entry at the time `at` with which it breaks a rule of `checker`.
-fn breaking_step<'r>(checked: &'r CheckedRun, checker: &str, at: SimTime) -> Option<&'r [Entry]> {
-    let history = &checked.run.history;
-    let selected = [checker.to_string()];
-    let holds = |last: &usize| {
-        let verdicts = check_all(
-            &View::new(&history[..=*last]),
-            &selected,
-            checked.pack.checkers(),
-        );
-        !verdicts
-            .iter()
-            .any(|(name, verdict)| *name == checker && matches!(verdict, Verdict::Invalid(_)))
-    };
-    let candidates = Vec::from_iter((0..history.len()).filter(|index| history[*index].t == at));
-    Some(&history[..=*candidates.get(candidates.partition_point(holds))?])
-}
-
 /// A job that runs a plan from scratch to find the code behind its cause, and saves the run in `dir`.
 /// It returns that code if the run has the violation, and its CPU-seconds.
 #[derive(Serialize, Deserialize)]
@@ -329,7 +310,6 @@ impl Job for SaveCauseJob {
         let Some(witness) = self.target.find(&checked) else {
             return Ok((None, job_cpu_s(checked.report.cpu_s)));
         };
-        let step = Place::is_step(checker).then(|| breaking_step(&checked, checker, witness.at));
         let files = cause.file_places(&|is_selected| {
             let mut stack = calls.caller(is_selected)?;
             make_relative(&mut stack);
@@ -349,7 +329,7 @@ impl Job for SaveCauseJob {
             _ => None,
         });
         let code = [
-            Vec::from_iter(step.flatten().and_then(CodePlace::of_step)),
+            CodePlace::of_blame(&witness, &checked.run.history),
             files,
             CodePlace::of_stacks(&stacks, function),
         ]

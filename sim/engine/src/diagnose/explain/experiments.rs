@@ -12,6 +12,7 @@ use crate::{
         change::Change,
         experiment::{Experiment, Sample, Store, Tally, Timings},
     },
+    violation::{Failure, GuiltyStep},
 };
 use squall_history::{EffectChange, EffectResult, Entry, EntryKind, SimTime};
 use squall_judge::all_checkers;
@@ -34,8 +35,17 @@ const OBSERVATION_MARGIN: Duration = Duration::from_millis(50);
 const MIN_DURATION: Duration = Duration::from_millis(1);
 
 /// Reports `cause`, and the role of each fault that it implies. `original` is the plan that was reduced.
-pub(super) fn report_cause(runner: &mut Runner<'_>, original: &Plan, cause: Option<&Cause>) {
-    if let Some(cause) = cause {
+/// The `guilty` step has its own finding.
+pub(super) fn report_cause(
+    runner: &mut Runner<'_>,
+    original: &Plan,
+    cause: Option<&Cause>,
+    guilty: Option<&GuiltyStep>,
+) {
+    if let Some(mut cause) = cause.cloned() {
+        if guilty.is_some() {
+            cause.code.retain(|place| !place.is_blame);
+        }
         runner.report(Finding::Cause(cause.brief_text().trim_end().to_string()));
     }
     let result = |fault: &PlannedFault| {
@@ -162,8 +172,9 @@ fn affected_targets(history: &[Entry]) -> Vec<Exemption> {
 pub(super) fn test_timing(
     runner: &mut Runner<'_>,
     plan: &Plan,
-    violated_at: SimTime,
+    failure: &Failure,
 ) -> Option<(SimTime, SimTime)> {
+    let violated_at = failure.at;
     let end = (violated_at + OBSERVATION_MARGIN).min(SimTime(0) + plan.duration);
     runner.report(Finding::Search(Search::EndEarly));
     let ending_early = |at| ending_at(plan, at, Change::default());
@@ -178,6 +189,8 @@ pub(super) fn test_timing(
     };
     runner.report(Finding::Inevitable(inevitable));
     let damage = match inevitable {
+        // The checker knows the moment exactly.
+        _ if failure.guilty.is_some() => None,
         Threshold::Always => find_damage(runner, plan, (SimTime(0), SimTime(0)), violated_at),
         Threshold::Between(from, to) => find_damage(runner, plan, (from, to), violated_at),
         Threshold::Never | Threshold::Unfinished(..) => None,

@@ -1,7 +1,11 @@
 //! The findings and events that `explain` reports, and their text.
 
 use super::faults::{FaultResult, table};
-use crate::{lab::experiment::Tally, plural::plural, violation::Violation};
+use crate::{
+    lab::experiment::Tally,
+    plural::plural,
+    violation::{GuiltyStep, Violation},
+};
 use squall_history::{ClientId, SimTime};
 use squall_run::Exemption;
 use std::fmt;
@@ -92,6 +96,8 @@ pub enum Finding {
         /// A summary of the checker's evidence for the violation.
         summary: String,
     },
+    /// The step with which a node broke the rule, if the checker blames one.
+    Guilty(GuiltyStep),
     /// The last successful client operation in the checker's evidence for the violation.
     Response {
         /// The client that invoked the operation.
@@ -163,6 +169,7 @@ impl Finding {
             Finding::Reproducibility(tally) => tally.total == 0,
             Finding::Plan { .. }
             | Finding::Violation { .. }
+            | Finding::Guilty(_)
             | Finding::Cause(_)
             | Finding::Targets { .. }
             | Finding::Damage { .. } => false,
@@ -189,6 +196,7 @@ impl fmt::Display for Finding {
                 at,
                 summary,
             } => write!(f, "{} fails at {at}: {summary}", violation.checker),
+            Finding::Guilty(step) => write!(f, "\nGuilty step: {}.", step.lines.join(";\n")),
             Finding::Response {
                 client,
                 request,

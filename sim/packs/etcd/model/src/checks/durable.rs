@@ -120,6 +120,7 @@ fn check_key(key: &str, writes: &[Write<'_>], read: Option<&str>, at: SimTime) -
         ops: vec![lost.id],
         hosts: Default::default(),
         surviving: vec![],
+        blame: None,
     })
 }
 

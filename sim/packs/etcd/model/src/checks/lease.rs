@@ -679,6 +679,7 @@ fn check_overdue(lease: LeaseId, record: &LeaseHistory, limit: Duration) -> Opti
             ops: vec![grant.op, alive.op],
             hosts: Default::default(),
             surviving: vec![],
+            blame: None,
         })
     })
 }

@@ -78,6 +78,7 @@ impl Writes {
             ops: vec![written.op],
             hosts: Default::default(),
             surviving: vec![],
+            blame: None,
         }))
     }
 

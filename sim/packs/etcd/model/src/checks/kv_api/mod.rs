@@ -67,6 +67,7 @@ fn violation(kind: &'static str, op: &CompletedOp, others: &[OpId], problem: &st
         ops,
         hosts: Default::default(),
         surviving: vec![],
+        blame: None,
     })
 }
 

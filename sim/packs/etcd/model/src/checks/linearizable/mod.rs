@@ -458,6 +458,7 @@ fn witness(key: &str, ops: &[CompletedOp], why: &Counterexample) -> Witness {
         ops: why.minimal.iter().map(|id| OpId(id.0)).collect(),
         hosts: Default::default(),
         surviving: why.surviving.clone(),
+        blame: None,
     }
 }
 

@@ -15,7 +15,9 @@
 //! * **Quorum**: a newly committed entry is durable, in a log or a snapshot, on a majority of each
 //!   voter set. The membership is the latest in the log of the committing node or of a leader.
 //! * **Commit term**: a leader advances the commit index only to an entry of its own term (section
-//!   5.4.2).
+//!   5.4.2). That includes the commit index that it announces to followers.
+//! * **Read index**: a leader allows a linearizable read only at an index that covers what any node
+//!   had applied when the request arrived (section 6.4 of Ongaro's thesis).
 //! * **Durability**: synced entries are in the log or a snapshot after a restart, unless the disk
 //!   was damaged.
 //! * **Joint consensus**: consecutive memberships in a log share a complete voter set. A leader
@@ -26,26 +28,35 @@
 //! * **Monotonicity**: a node's term never decreases, even across restarts, and it votes for one
 //!   candidate per term. Its commit and applied indices never decrease while it runs.
 //!
+//! Each violation blames one step of one node. That is an earlier step than the one that shows the
+//! violation if it is a false message, a truncation, a restart that recovered the wrong state, or a
+//! leader's return without an election.
+//!
 //! The checker cannot see state that a node does not report. Members that are not nodes of the run
 //! never count towards a quorum.
 
 mod election;
 mod membership;
+mod messages;
 mod node;
 mod violation;
+mod witness;
 
 use crate::checks::slack::Slack;
-use crate::checks::{Checker, Verdict, Witness};
+use crate::checks::{Checker, Verdict};
 use election::Elections;
 use membership::{MembershipEntry, MembershipHistory};
+use messages::{Messages, Progress};
 use node::{Log, NodeState, Removed};
 use squall_collections::Lookup;
 use squall_history::{
-    BootData, DiskHealth, EntryKind, LogEntryMeta, NodeId, Observation, Role, SimTime, View,
+    BootData, DiskHealth, EntryKind, LogEntryMeta, NodeId, Notice, Observation, RaftMessage, Role,
+    View,
 };
 use squall_judge::LogIndexMap;
 use std::{collections::BTreeMap, time::Duration};
-use violation::Violation;
+use violation::{Step, Suspect, Violation};
+use witness::Breach;
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "raft",
@@ -73,45 +84,53 @@ fn check(view: &View<'_>) -> Verdict {
 
 fn check_group(view: &View<'_>, group: u64) -> Option<Verdict> {
     let mut raft = Raft::default();
-    let verdict = |at, node, violation: Violation| -> Verdict {
-        let summary = if group == 0 {
-            violation.text
-        } else {
-            format!("group {group}: {}", violation.text)
+    // A false message or a lost vote leaves the rebuilt state intact, so its damage can still be found.
+    let mut first = None;
+    let mut last = None;
+    for (position, entry) in view.entries() {
+        let step = Step {
+            position,
+            at: entry.t,
         };
-        let witness = Witness::new(violation.kind, at, vec![], summary);
-        witness
-            .with_nodes([node])
-            .with_nodes(violation.others)
-            .into()
-    };
-    // The harm that a lost vote does, such as a second leader, makes the better witness.
-    let mut lost_vote = None;
-    for (at, node, observation) in view.group_observations(group) {
-        raft.now = at;
-        if let Observation::Synced { .. } | Observation::Forgot { .. } = observation
-            && lost_vote.is_none()
+        raft.step = step;
+        let breach = |node, violation| Breach {
+            node,
+            step,
+            violation,
+        };
+        if let EntryKind::Node { node, saw } = &entry.what
+            && let Some(observation) = saw.for_group(group)
         {
-            let text = raft
-                .nodes
-                .get(&node)
-                .and_then(|state| state.lost_vote(node));
-            lost_vote = text.map(|text| verdict(at, node, Violation::new("vote-lost", text)));
-        }
-        if let Err(violation) = raft.observe(node, observation) {
-            return Some(verdict(at, node, violation));
+            first = first.or_else(|| Some(breach(*node, raft.lost_vote(*node, observation)?)));
+            if let Err(violation) = raft.observe(*node, observation) {
+                let recovery = raft.nodes[node].recovery_at(*node, step.at);
+                last = Some(breach(*node, violation.blaming(recovery)));
+                break;
+            }
+        } else if let Some(&Notice::Sent {
+            node,
+            group: own,
+            message,
+        }) = entry.what.notice()
+            && own == group
+            && let Err(violation) = raft.sent(node, message)
+        {
+            first.get_or_insert(breach(node, violation));
         }
     }
-    if lost_vote.is_some() {
-        return lost_vote;
-    }
-    let node = unresolved_truncation(view, &raft)?;
-    let state = &raft.nodes[&node];
-    Some(verdict(
-        state.needless_since?,
-        node,
-        state.needless_truncation.clone()?,
-    ))
+    let last = last.or_else(|| unresolved_truncation(view, &raft));
+    // A restart that loses the vote and more is named after the rest.
+    let first = first.filter(|first| {
+        last.iter()
+            .all(|last| last.guilty_step() != first.guilty_step())
+    });
+    let mut breaches = first.into_iter().chain(last);
+    Some(
+        breaches
+            .next()?
+            .witness(view, group, breaches.next())
+            .into(),
+    )
 }
 
 /// The time within which a node must install a snapshot after truncating entries that match its
@@ -121,7 +140,7 @@ const SNAPSHOT_DEADLINE: Duration = Duration::from_secs(5);
 
 /// Finds a running node that truncated entries matching its leader's log, and had not installed a
 /// snapshot by the end of the run.
-fn unresolved_truncation(view: &View<'_>, raft: &Raft) -> Option<NodeId> {
+fn unresolved_truncation(view: &View<'_>, raft: &Raft) -> Option<Breach> {
     let healed = view
         .entries()
         .find(|(_, e)| matches!(e.what, EntryKind::Healed { .. }))
@@ -132,17 +151,16 @@ fn unresolved_truncation(view: &View<'_>, raft: &Raft) -> Option<NodeId> {
         .filter(|_| view.is_complete())
         .map(|(_, e)| e.t)?;
     let limit = || Slack::of(view.entries()).recovery(SNAPSHOT_DEADLINE);
-    let is_overdue = |state: &NodeState| {
-        state.is_up
-            && state.needless_truncation.is_some()
-            && state
-                .needless_since
-                .is_some_and(|since| since.max(healed) + limit() <= end)
-    };
-    raft.nodes
-        .iter()
-        .find(|(_, state)| is_overdue(state))
-        .map(|(node, _)| *node)
+    let mut running = raft.nodes.iter().filter(|(_, state)| state.is_up);
+    running.find_map(|(node, state)| {
+        let violation = state.needless_truncation.clone()?;
+        let step = violation.guilty.as_ref()?.step;
+        (step.at.max(healed) + limit() <= end).then_some(Breach {
+            node: *node,
+            step,
+            violation,
+        })
+    })
 }
 
 /// A log entry, as reported by the first node that had it: the payload hash and, if known, the term
@@ -165,11 +183,33 @@ struct Raft {
     committed: LogIndexMap<(u64, NodeId)>,
     /// For each term, the highest index that was first committed in it.
     commit_ends: BTreeMap<u64, u64>,
-    /// The time of the node observation that is being checked.
-    now: SimTime,
+    messages: Messages,
+    /// The highest term that has had a leader.
+    latest_leader_term: u64,
+    /// For each term whose leader has restarted, the first entry that it then added without an election.
+    resumed: Lookup<u64, Suspect>,
+    /// The entry that is being checked.
+    step: Step,
 }
 
 impl Raft {
+    /// Returns a violation if `observation` shows that a restarted node has recovered no vote.
+    fn lost_vote(&self, id: NodeId, observation: &Observation) -> Option<Violation> {
+        let (Observation::Synced { .. } | Observation::Forgot { .. }) = observation else {
+            return None;
+        };
+        self.nodes.get(&id)?.lost_vote(id)
+    }
+
+    fn sent(&mut self, id: NodeId, message: RaftMessage) -> Result<(), Violation> {
+        let progress = Progress {
+            committed: self.committed.last().map(|(index, _)| *index),
+            latest_leader_term: self.latest_leader_term,
+        };
+        let node = self.nodes.entry(id).or_default();
+        self.messages.check(id, node, self.step, message, progress)
+    }
+
     fn observe(&mut self, id: NodeId, observation: &Observation) -> Result<(), Violation> {
         let node = self.nodes.entry(id).or_default();
         // A node reports the snapshot that it restored, and a snapshot's membership, without any
@@ -178,6 +218,7 @@ impl Raft {
             node.check_restored(id)?;
         }
         let loaded = node.just_loaded.take();
+        node.note_report(observation, self.step.at);
         match observation {
             Observation::Booted { data, .. } => {
                 // The node restarts on an empty disk. It must either no longer be a voter or fail
@@ -185,12 +226,13 @@ impl Raft {
                 if node.damaged && *data == BootData::Empty {
                     node.replace_disk();
                 }
-                node.boot();
+                node.boot(self.step);
                 Ok(())
             }
             Observation::Synced { index } => {
                 node.check_recovery(id)?;
                 node.synced(*index);
+                self.messages.synced(id, *index);
                 Ok(())
             }
             Observation::Membership {
@@ -224,12 +266,14 @@ impl Raft {
                 learners,
             } => {
                 let (position, source) = match (loaded, node.log.at(*index)) {
-                    (Some(snapshot), _) => (snapshot, "loading a snapshot"),
+                    (Some((snapshot, _)), _) => (snapshot, "loading a snapshot"),
                     (None, Some(entry)) => ((entry.0, entry.1), "applying its log"),
                     (None, None) => return Ok(()),
                 };
                 let found = MembershipEntry::applied(*index, voters, learners);
-                self.memberships.check_applied(id, &found, position, source)
+                let loading = loaded.map(|(_, step)| Suspect::new(id, step));
+                let checked = self.memberships.check_applied(id, &found, position, source);
+                checked.map_err(|violation| violation.blaming(loading))
             }
             Observation::Disk { disk } => {
                 if *disk == DiskHealth::Damaged {
@@ -254,16 +298,20 @@ impl Raft {
                 ..
             } => {
                 node.leader_term = Some(*term);
-                self.on_elected(id, *term)?;
-                self.elections.check_winner(id, *term)
+                self.latest_leader_term = self.latest_leader_term.max(*term);
+                self.check_sole_leader(id, *term)?;
+                self.check_completeness(id, *term)
+                    .and_then(|()| self.elections.check_winner(id, *term))
+                    .map_err(|violation| violation.blaming(self.messages.false_vote(*term, id)))
             }
             Observation::Append { entries } => self.append(id, entries),
             Observation::Truncate { after } => {
                 let from = after.map_or(0, |i| i + 1);
-                let (needless, now) = (self.needless_truncation(id, from), self.now);
+                let truncation = Suspect::new(id, self.step);
+                let needless = self.needless_truncation(id, from);
                 let node = self.nodes.entry(id).or_default();
-                (node.needless_since, node.needless_truncation) =
-                    (needless.as_ref().map(|_| now), needless);
+                node.needless_truncation =
+                    needless.map(|violation| violation.blaming(Some(truncation.clone())));
                 let committed = |LogEntryMeta(index, term, _)| {
                     Some((
                         index,
@@ -292,6 +340,7 @@ impl Raft {
                         durable: node.durable >= Some(index),
                         committed_by: by,
                         text,
+                        truncation,
                     });
                 }
                 node.truncate(id, *after)
@@ -321,10 +370,11 @@ impl Raft {
                             missing.text
                         ),
                     )
-                    .with_node(missing.committed_by));
+                    .with_node(missing.committed_by)
+                    .blaming(Some(missing.truncation)));
                 }
                 node.load_snapshot(id, *index)?;
-                node.just_loaded = Some((*index, *term));
+                node.just_loaded = Some(((*index, *term), self.step));
                 let known = self.memberships.latest(*index, *term);
                 node.load_snapshot_membership(
                     *index,
@@ -393,7 +443,7 @@ impl Raft {
         })
     }
 
-    fn on_elected(&mut self, id: NodeId, term: u64) -> Result<(), Violation> {
+    fn check_sole_leader(&mut self, id: NodeId, term: u64) -> Result<(), Violation> {
         let first = *self.leaders.entry(term).or_insert(id);
         if first != id {
             return Err(Violation::new(
@@ -402,6 +452,10 @@ impl Raft {
             )
             .with_node(first));
         }
+        Ok(())
+    }
+
+    fn check_completeness(&self, id: NodeId, term: u64) -> Result<(), Violation> {
         let log: &Log = &self.nodes[&id].log;
         if let Some(&(index, (committed, by))) = self.committed.last()
             && committed < term
@@ -425,9 +479,9 @@ impl Raft {
     fn append(&mut self, id: NodeId, entries: &[LogEntryMeta]) -> Result<(), Violation> {
         let node = self.nodes.entry(id).or_default();
         if let Some(removed) = node.removed.take() {
-            return Err(
-                Violation::new("committed-truncated", removed.text).with_node(removed.committed_by)
-            );
+            return Err(Violation::new("committed-truncated", removed.text)
+                .with_node(removed.committed_by)
+                .blaming(Some(removed.truncation)));
         }
         if let Some(violation) = node.needless_truncation.take() {
             return Err(violation);
@@ -449,8 +503,20 @@ impl Raft {
                         missing.text
                     ),
                 )
-                .with_node(missing.committed_by));
+                .with_node(missing.committed_by)
+                .blaming(Some(missing.truncation)));
             }
+        }
+        if let Some((term, leader)) = node.known_leader()
+            && leader == id
+            && node.leader_term.is_none()
+            && node.recovery_at(id, self.step.at).is_none()
+            && entries.last().is_some_and(|last| last.1 == term)
+        {
+            let fault = format!("{id} led term {term} again after a restart, without an election");
+            self.resumed
+                .entry(term)
+                .or_insert(Suspect::new(id, self.step).because(fault));
         }
         let log = &mut node.log;
         for mark in entries {
@@ -498,7 +564,9 @@ impl Raft {
             if known.hash != hash {
                 let holders = describe_holders(known.by, id);
                 let text = format!("{holders} different entries of term {term} at index {index}");
-                return Err(Violation::new("log-matching", text).with_node(known.by));
+                return Err(Violation::new("log-matching", text)
+                    .with_node(known.by)
+                    .blaming(self.resumed.get(&term).cloned()));
             }
             match (known.prev_term, before) {
                 (Some(other), Some(ours)) if other != ours => {
@@ -616,7 +684,10 @@ impl Raft {
              is not a majority of the {} voters",
             set.len()
         );
-        Err(Violation::new("no-quorum", text).with_members(&holders))
+        let acknowledgement = self.messages.false_acknowledgement(index, term);
+        Err(Violation::new("no-quorum", text)
+            .with_members(&holders)
+            .blaming(acknowledgement))
     }
 
     fn record_committed(&mut self, id: NodeId, index: u64, term: u64) -> Result<(), Violation> {

@@ -1,7 +1,7 @@
 //! The Raft state of one node, rebuilt from its observations.
 
-use super::violation::Violation;
-use squall_history::{LogEntryMeta, NodeId, SimTime};
+use super::violation::{Step, Suspect, Violation};
+use squall_history::{LogEntryMeta, NodeId, Observation, SimTime};
 use squall_judge::LogIndexMap;
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
@@ -76,6 +76,7 @@ pub(super) struct Removed {
     pub(super) committed_by: NodeId,
     /// The violation message to report unless a snapshot covers the entry.
     pub(super) text: String,
+    pub(super) truncation: Suspect,
 }
 
 /// The state that survives a power loss: the log up to index `upto`, and the snapshot.
@@ -109,8 +110,8 @@ pub(super) struct NodeState {
     /// The latest commit index that the node has reported since its process started.
     committed: Option<u64>,
     pub(super) applied: Option<u64>,
-    /// The index and term of the snapshot that the node loaded in its latest observation.
-    pub(super) just_loaded: Option<(u64, u64)>,
+    /// The index and term of the snapshot that the node loaded in its latest observation, and that step.
+    pub(super) just_loaded: Option<((u64, u64), Step)>,
     /// Whether the node is reporting the state that it has restored at startup.
     pub(super) is_restoring: bool,
     /// The index up to which the log is synced.
@@ -124,7 +125,11 @@ pub(super) struct NodeState {
     /// The violation to report if the node truncated entries that its leader also has.
     /// Cleared when a snapshot justifies the truncation.
     pub(super) needless_truncation: Option<Violation>,
-    pub(super) needless_since: Option<SimTime>,
+    /// The start of the process, unless that was the node's first.
+    restart: Option<Step>,
+    has_booted: bool,
+    /// The time of the process's first report on its vote or its log. What it recovers has that time.
+    recovered_at: Option<SimTime>,
     /// Whether the process is running and serving.
     pub(super) is_up: bool,
     /// A committed and synced entry that the node had truncated when its process ended. After the
@@ -144,7 +149,11 @@ pub(super) struct NodeState {
 }
 
 impl NodeState {
-    pub(super) fn boot(&mut self) {
+    pub(super) fn boot(&mut self, step: Step) {
+        let has_state = self.has_booted || self.vote.is_some() || self.log.last().is_some();
+        self.restart = has_state.then_some(step);
+        self.has_booted = true;
+        self.recovered_at = None;
         let log = std::mem::take(&mut self.log);
         let (upto, snapshot) = (self.durable.take(), self.snapshot.take());
         // If the node restarts again before it reports a sync, its durable state is unchanged.
@@ -171,16 +180,37 @@ impl NodeState {
         self.has_reported_vote = false;
     }
 
-    /// Returns a violation message if a restarted node has recovered no vote, although it had one.
+    /// Takes note of the time of `observation`, if it is the first on the recovered state.
+    pub(super) fn note_report(&mut self, observation: &Observation, at: SimTime) {
+        if let Observation::Vote { .. }
+        | Observation::Purge { .. }
+        | Observation::Append { .. }
+        | Observation::Commit { .. }
+        | Observation::Forgot { .. } = observation
+        {
+            self.recovered_at.get_or_insert(at);
+        }
+    }
+
+    /// Returns the latest restart of this node, whose id is `id`.
+    fn recovery(&self, id: NodeId) -> Option<Suspect> {
+        self.restart.map(|step| Suspect::new(id, step))
+    }
+
+    /// Returns the latest restart, if what the node reports at the time `at` is its recovered state.
+    pub(super) fn recovery_at(&self, id: NodeId, at: SimTime) -> Option<Suspect> {
+        self.recovery(id).filter(|_| self.recovered_at == Some(at))
+    }
+
+    /// Returns a violation if a restarted node has recovered no vote, although it had one.
     /// Call this once the node has reported its log, and before
     /// [`check_recovery`](Self::check_recovery).
-    pub(super) fn lost_vote(&self, id: NodeId) -> Option<String> {
+    pub(super) fn lost_vote(&self, id: NodeId) -> Option<Violation> {
         let is_lost =
             self.starting && !self.has_reported_vote && !self.damaged && !self.has_new_disk;
         let term = self.vote.filter(|_| is_lost)?.term;
-        Some(format!(
-            "{id} had voted in term {term}, but had no vote after a restart"
-        ))
+        let text = format!("{id} had voted in term {term}, but had no vote after a restart");
+        Some(Violation::new("vote-lost", text).blaming(self.recovery(id)))
     }
 
     /// Checks that a restarted node recovered every synced entry, or a snapshot that covers it.
@@ -227,7 +257,7 @@ impl NodeState {
              index {index} instead of an entry of term {}",
             mark.1
         );
-        Err(Violation::new("durable-lost", text))
+        Err(Violation::new("durable-lost", text).blaming(self.recovery(id)))
     }
 
     /// Returns the voter sets of the node's latest membership, or `None` if it reported none.
@@ -472,7 +502,8 @@ impl NodeState {
     /// that it has purged from its log. Otherwise it would wait forever or exit.
     pub(super) fn check_restored(&mut self, id: NodeId) -> Result<(), Violation> {
         if std::mem::take(&mut self.is_restoring) && !self.damaged {
-            self.check_purged(id)?;
+            self.check_purged(id)
+                .map_err(|violation| violation.blaming(self.recovery(id)))?;
         }
         Ok(())
     }

@@ -2,14 +2,16 @@
 
 use super::*;
 use crate::checks::testing::with_listed_nodes;
-use squall_history::{BootData, EffectiveMembership, Entry, SimTime};
+use squall_history::{BootData, EffectiveMembership, Entry, LogPosition, SimTime};
 
 /// Checks a script with one observation per step.
 ///
 /// Examples are `n1 boot`, `n1 vote 3>n2` (a trailing `!` means that n2 won), `n1 lead 3`, `n1
 /// append 5:2 6:2x` (`index:term`, where a letter changes the payload), `n1 cut 4`, `n1 commit
 /// 5:2`, `n1 apply 5`, `n1 purge 5:2`, `n1 install 5:2`, `n1 sync 5` and `n1 member 3 1,2,3`.
-fn verdict(script: &str) -> String {
+/// Messages are `n1 asks 3 5:2`, `n1 grants 3>n2 5:2`, `n1 acks 5:2`, `n1 announces 3 5:2`, and `n1 reads
+/// TERM INDEX APPLIED`, with `forwarded` at its end if it is. A step's time is its position.
+fn check_script(script: &str) -> Verdict {
     let pair = |text: &str| {
         let (index, term) = text.split_once(':').unwrap();
         let digits = term.trim_end_matches(char::is_alphabetic);
@@ -44,6 +46,49 @@ fn verdict(script: &str) -> String {
             _ => {}
         }
         let node = NodeId(words[0][1..].parse().unwrap());
+        let last = |text| LogPosition {
+            index: pair(text).0,
+            term: pair(text).1,
+        };
+        let message = match words[1..] {
+            ["asks", term, end] => Some(RaftMessage::VoteRequest {
+                term: term.parse().unwrap(),
+                last: last(end),
+            }),
+            ["grants", vote, end] => {
+                let (term, candidate) = vote.split_once(">n").unwrap();
+                Some(RaftMessage::VoteGrant {
+                    term: term.parse().unwrap(),
+                    candidate: NodeId(candidate.parse().unwrap()),
+                    last: Some(last(end)),
+                })
+            }
+            ["acks", end] => Some(RaftMessage::Acknowledgement { last: last(end) }),
+            ["announces", term, end] => Some(RaftMessage::Commit {
+                term: term.parse().unwrap(),
+                last: last(end),
+            }),
+            ["reads", term, index, applied, ref rest @ ..] => Some(RaftMessage::ReadIndex {
+                term: term.parse().unwrap(),
+                index: index.parse().unwrap(),
+                applied: applied.parse().unwrap(),
+                is_forwarded: rest == ["forwarded"],
+            }),
+            _ => None,
+        };
+        if let Some(message) = message {
+            let what = Notice::Sent {
+                node,
+                group: 0,
+                message,
+            }
+            .into();
+            history.push(Entry {
+                t: SimTime(t as u64),
+                what,
+            });
+            continue;
+        }
         let observation = match words[1..] {
             // The last observation of a node's startup.
             ["up"] => Observation::Forgot { before: 0 },
@@ -155,7 +200,12 @@ fn verdict(script: &str) -> String {
             },
         });
     }
-    match with_listed_nodes(check(&View::new(&history))) {
+    with_listed_nodes(check(&View::new(&history)))
+}
+
+/// Returns the kind of violation in `script`, or `valid`.
+fn verdict(script: &str) -> String {
+    match check_script(script) {
         Verdict::Invalid(witness) => witness.kind.to_string(),
         other => other.as_str().to_string(),
     }
@@ -586,8 +636,8 @@ fn stale_log_tail_is_valid_but_does_not_count_towards_quorum() {
             "valid",
         ),
         (
-            "n2 append 2:2; n2 sync 2; n1 commit 2:2; n3 boot; n3 append 0:1 1:1 2:1 3:1; \
-             n3 sync 3; n3 commit 3:1",
+            "n2 append 2:2; n2 sync 2; n1 commit 2:2; n3 boot; n3 vote 2>n1!; \
+             n3 append 0:1 1:1 2:1 3:1; n3 sync 3; n3 commit 3:1",
             "no-quorum",
         ),
         // n3 must truncate all stale entries before it appends. Otherwise index 3 gets a different
@@ -734,5 +784,95 @@ fn snapshot_must_match_the_log() {
         ),
     ] {
         assert_eq!(verdict(script), expect, "{script}");
+    }
+}
+
+#[test]
+fn messages_must_not_run_ahead_of_the_protocol() {
+    let before = "n1 append 0:1 1:1 2:1; n1 commit 0:1; n2 append 0:1 1:1 2:1; n2 lead 2";
+    for (script, expect) in [
+        ("n2 announces 2 1:1", "commit-of-another-term"),
+        ("n2 announces 2 0:1", "valid"),
+        ("n2 append 3:2; n2 announces 2 3:2", "valid"),
+        // The earlier leader has decided on that commit, and has only told its followers.
+        ("n1 announces 1 2:1; n2 announces 2 1:1", "valid"),
+        ("n2 reads 2 1 1", "valid"),
+        ("n2 reads 2 0 1", "stale-read-index"),
+        ("n2 reads 2 0 1 forwarded", "stale-read-index"),
+        ("n1 reads 1 0 1", "stale-read-index"),
+        ("n1 reads 1 0 1 forwarded", "valid"),
+        // These can overtake the reports that justify them.
+        ("n1 asks 3 3:2; n1 acks 2:1; n1 grants 3>n3 0:1", "valid"),
+    ] {
+        assert_eq!(verdict(&format!("{before}; {script}")), expect, "{script}");
+    }
+}
+
+#[test]
+fn the_guilty_step_is_blamed_and_its_damage_is_kept() {
+    let before = "n1 append 0:1 1:1; n1 member 0 1,2,3; n1 sync 1; n2 append 0:1; n2 member 0 1,2,3; \
+        n2 sync 0; n1 vote 1>n1!; n1 lead 1; n2 vote 1>n1!";
+    // The guilty step has a `*`.
+    for (script, kinds) in [
+        (
+            "n2 append 1:1; n2 sync 1; n1 lead 3; *n1 announces 3 1:1; n2 commit 1:1; n3 append 0:1 1:2; n3 lead 4",
+            &["commit-of-another-term", "leader-completeness"][..],
+        ),
+        (
+            "*n2 boot; n2 append 0:1; n2 sync 0; n2 vote 1>n3",
+            &["vote-lost", "double-vote"],
+        ),
+        ("n2 append 1:1; *n2 acks 1:1; n1 commit 1:1", &["no-quorum"]),
+        (
+            "n2 append 1:1; n2 acks 1:1; n2 sync 1; n1 append 2:1; *n1 commit 2:1",
+            &["no-quorum"],
+        ),
+        (
+            "n2 vote 2>n2; *n2 asks 2 9:1; n1 vote 2>n2; n2 lead 2",
+            &["elected-with-stale-log"],
+        ),
+        (
+            "n2 vote 2>n2; n2 asks 2 0:1; n1 vote 2>n2; *n1 grants 2>n2 0:1; n2 lead 2",
+            &["elected-with-stale-log"],
+        ),
+        (
+            "n2 vote 2>n2; n1 vote 2>n2; *n2 lead 2",
+            &["elected-with-stale-log"],
+        ),
+        (
+            "n2 append 1:1; *n2 cut 0; n2 append 1:1",
+            &["truncated-without-conflict"],
+        ),
+        (
+            "*n1 boot; n1 vote 1>n1!; n1 append 0:1; n1 up",
+            &["durable-lost"],
+        ),
+        ("*n1 boot; n1 append 0:1; n1 up", &["durable-lost"]),
+        ("n1 vote 2>n2; *n1 boot; n1 vote 1>n1!", &["monotonic-term"]),
+        (
+            "n1 append 2:1 3:1; n1 boot; n1 vote 1>n1!; *n1 append 0:1 1:1 2:1; n1 append 3:1x",
+            &["log-matching"],
+        ),
+        (
+            "*n2 install 1:1; n2 applied 1 1,2",
+            &["wrong-applied-membership"],
+        ),
+    ] {
+        let script = format!("{before}; {script}");
+        let Verdict::Invalid(witness) = check_script(&script.replace('*', "")) else {
+            panic!("{script}");
+        };
+        let found = [Some(&*witness), witness.damage()].into_iter().flatten();
+        assert_eq!(
+            Vec::from_iter(found.map(|found| found.kind)),
+            kinds,
+            "{script}"
+        );
+        let blame = witness.blame.unwrap();
+        let step = script.split("; ").nth(blame.step.t.0 as usize).unwrap();
+        assert!(
+            step.starts_with(&format!("*{} ", blame.node)),
+            "{step} in {script}"
+        );
     }
 }

@@ -283,6 +283,7 @@ fn contradiction(
         ops: ids,
         hosts: Default::default(),
         surviving: vec![],
+        blame: None,
     };
     Contradiction {
         witness,
