@@ -362,11 +362,11 @@ steps:
 fn a_churn_of_leaders_finds_figure_8_and_its_plan_is_kept_and_verified() {
     let project = Project::new();
     let text = std::fs::read_to_string(scenario("classics/a-churn-of-leaders.yaml")).unwrap();
-    assert!(text.lines().filter(|it| !it.starts_with('#')).count() <= 15);
+    assert!(text.lines().filter(|it| !it.starts_with('#')).count() <= 14);
     project.write("s.yaml", &text);
     let sweep = "sweep s.yaml --bug commit-old-term --count 10 --cause-share 0% --recheck 0%";
-    project.expect(sweep, 1, &["raft/leader-completeness", "writes through"]);
-    project.expect("replay", 1, &["leader-completeness"]);
+    project.expect(sweep, 1, &["raft/commit-of-another-term"]);
+    project.expect("replay", 1, &["announces, as leader of term"]);
     project.expect("keep --name figure-8 --exact", 0, &["other timings"]);
     project.expect(
         "verify scenarios/regressions/figure-8.yaml",
@@ -496,4 +496,31 @@ fn a_sweep_whose_watches_deliver_nothing_is_unknown() {
         );
         project.expect("sweep s.yaml --count 1 --jobs 1", code, &[]);
     }
+}
+
+#[test]
+fn rounds_draw_only_the_latency_and_the_parameters_that_are_not_stated() {
+    // The number of different latencies, and of different batch sizes, in the plans of some seeds.
+    let variety = |keys: &str| {
+        let text = format!("format: 1\nname: x\nworkloads: [register: {{}}]\n{keys}\n");
+        let scenario = parse("x", &text).unwrap_or_else(|e| panic!("{e}"));
+        let plans = Vec::from_iter((0..32).map(|seed| plan(&scenario, seed).to_yaml_text()));
+        ["latency:", "append_entries:"].map(|key| {
+            let value = |text: &String| {
+                let (_, rest) = text.split_once(key)?;
+                Some(rest.split([',', '}', '\n']).next()?.trim().to_string())
+            };
+            BTreeSet::from_iter(plans.iter().map(value)).len()
+        })
+    };
+    let rounds = "steps: [{ repeat: 2, steps: [after: 1s] }]";
+    for (keys, expected) in [
+        ("", [2, 3]),
+        ("cluster: { network: { latency: 2ms } }", [1, 3]),
+        ("params: { append_entries: 300 }", [2, 1]),
+        ("world_seed: 7", [1, 1]),
+    ] {
+        assert_eq!(variety(&format!("{rounds}\n{keys}")), expected, "{keys}");
+    }
+    assert_eq!(variety("steps: [after: 1s]"), [1, 1]);
 }

@@ -16,6 +16,7 @@ mod picked;
 mod registry;
 pub(crate) mod requests;
 mod rotation;
+mod rounds;
 mod settings;
 mod steps;
 mod test_schedules;

@@ -115,13 +115,21 @@ impl Stated {
             has_stable_leader: (tree.get("liveness"))
                 .is_some_and(|liveness| liveness.get("stable_leader").is_some()),
         };
-        if !stated.has_chains && tree.get("calibration").is_none() {
-            return stated;
-        }
-        for section in ["cluster", "clients", "workloads", "params"] {
+        let is_tuned = stated.has_chains || tree.get("calibration").is_some();
+        let sections: &[&str] = if is_tuned {
+            &["cluster", "clients", "workloads", "params"]
+        } else if tree.get("steps").is_some() {
+            &["cluster", "params"]
+        } else {
+            &[]
+        };
+        for section in sections {
             tree.get(section)
                 .into_iter()
                 .for_each(|node| stated.collect(section, node));
+        }
+        if !is_tuned {
+            return stated;
         }
         if tree
             .get("workloads")
@@ -162,11 +170,11 @@ impl Stated {
 
     /// Returns whether chains must leave the setting as it is.
     pub(crate) fn has(&self, path: &str) -> bool {
-        self.has_chains && self.binds_probes(path)
+        self.has_chains && self.is_written(path)
     }
 
-    /// Returns whether the probes of the calibration must leave the setting as it is.
-    pub(crate) fn binds_probes(&self, path: &str) -> bool {
+    /// Returns whether the probes of the calibration, and rounds, must leave the setting as it is.
+    pub(crate) fn is_written(&self, path: &str) -> bool {
         self.paths.contains(path)
     }
 }

@@ -1,8 +1,8 @@
 //! The list of all strategies.
 
 use super::{
-    aimed, chains, conditions, crash_points, interface::Strategy, params, picked, requests, steps,
-    test_schedules, unseen, vary, warm_up,
+    aimed, chains, conditions, crash_points, interface::Strategy, params, picked, requests, rounds,
+    steps, test_schedules, unseen, vary, warm_up,
 };
 use crate::{Decoder, model::Scenario, yaml::SourceLocation};
 
@@ -22,6 +22,7 @@ pub(crate) const REGISTRY: &[&dyn Strategy] = &[
     &requests::Requests,
     &steps::Steps,
     &params::VariedParams,
+    &rounds::RoundSettings,
 ];
 
 /// Reports the keys of the `swarm` section at `place` that would have no effect.

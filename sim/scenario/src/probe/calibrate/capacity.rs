@@ -120,7 +120,7 @@ impl Probes<'_, '_> {
         let entries = open.map(|workload| format!("{}: {{ {key}: {value} }}", workload.kind()));
         let entries = Vec::from_iter(BTreeSet::from_iter(entries)).join(", ");
         // `workload_options` applies only to `workloads: all`, and only to the generic workloads.
-        let has_options = !scenario.stated.binds_probes("workloads") && scenario.system == GENERIC;
+        let has_options = !scenario.stated.is_written("workloads") && scenario.system == GENERIC;
         let place = if has_options {
             format!("in the system file: `workload_options: {{ {entries} }}`")
         } else {
@@ -143,7 +143,7 @@ impl Probes<'_, '_> {
 
     /// Returns whether the scenario or the system file states `key` for the workloads of this kind.
     fn is_stated(&self, kind: &str, key: &str) -> bool {
-        (self.base.0.stated).binds_probes(&format!("workloads.{kind}.{key}"))
+        (self.base.0.stated).is_written(&format!("workloads.{kind}.{key}"))
     }
 
     /// Sets an argument of each workload that accepts it and does not state it.
