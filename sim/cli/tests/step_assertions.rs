@@ -204,7 +204,7 @@ fn the_steps_of_a_binary_assert_too() {
     );
     project.expect(
         "lint s.yaml --system system.yaml",
-        2,
+        65,
         &["does not report replica groups"],
     );
 }
