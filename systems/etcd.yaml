@@ -49,7 +49,14 @@ events:
 invariants:
   one-leader-per-term: { from: leader, unique: term, required: false }
   # A node prints a term before it saves it, so a restart may undo one.
-  terms-grow: { from: [leader, candidate, follower], never_decreases: term, required: false }
+  terms-grow:
+    # Reports draw the nodes' logs from the other groups.
+    matches:
+      - 'became (?:leader|candidate|follower) at term (?<term>\d+)'
+      - '\[logterm: (?<entry_term>\d+), index: (?<index>\d+)[^\]]*\] (?:sent|cast|rejected) Msg\w*Vote .* at term (?<term>\d+)'
+      - 'term: (?<term>\d+), commit: (?<commit>\d+), applied: \d+, lastindex: (?<index>\d+), lastterm: (?<entry_term>\d+)'
+    never_decreases: term
+    required: false
   same-leader:
     matches: '(?:elected leader|changed leader from \w+ to) (?<leader>\w+) at term (?<term>\d+)'
     agree: leader

@@ -96,12 +96,16 @@ pub use incident::{
     Incident, IncidentKind, concluded, conclusion_of, error_incident, identity_of, in_test,
     named_incident,
 };
-pub use log_summary::{ErrorLine, InvariantState, LogSummary, Stage, ValueSource, line_template};
+pub use log_summary::{
+    ErrorLine, InvariantState, LogReading, LogSummary, Stage, ValueSource, line_template,
+};
 pub use loss::{LongTrial, Loss, LossRun, LossStep, list_nodes};
 pub use lost_operation::{FileChange, LossCause, LostOperation};
 pub use node_event::NodeEvent;
 pub use notice::{ExitDetails, Notice};
-pub use notices::{assertion_summary, exit_details, incidents, log_summary, resent, stalls};
+pub use notices::{
+    assertion_summary, exit_details, incidents, log_readings, log_summary, resent, stalls,
+};
 pub use observe::{
     BootData, DiskHealth, EffectiveMembership, FileLoss, LogEntryMeta, Observation, Role,
 };

@@ -33,6 +33,40 @@ pub struct LogSummary {
     /// The tests that passed, by command. Some runners name none.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub passed_tests: BTreeMap<String, BTreeSet<String>>,
+    /// The terms and indexes that the invariants have captured, in order of time.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub readings: Vec<LogReading>,
+}
+
+/// What one match of an invariant's pattern shows of a node's replicated log.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LogReading {
+    /// The time at which the node reported it.
+    #[serde(rename = "at_ns")]
+    pub at: SimTime,
+    /// The node.
+    pub node: NodeId,
+    /// The name of the log, such as `shard 3`, if the node has several.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub log: String,
+    /// The node's current term.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub term: Option<u64>,
+    /// An index that the log has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub index: Option<u64>,
+    /// True if the log is not known to go beyond `index`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_last: bool,
+    /// The term of the entry at `index`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub entry_term: Option<u64>,
+    /// The node's commit index.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub commit: Option<u64>,
+    /// The last index that the node has applied.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub applied: Option<u64>,
 }
 
 /// The part of a run in which a node reported a value.

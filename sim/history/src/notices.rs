@@ -4,8 +4,8 @@
 mod tests;
 
 use crate::{
-    Comparison, Entry, ExitDetails, Incident, LogSummary, NodeId, Notice, Party, ResendRecord,
-    SimTime, Stall, assertions::AssertionSummary, conclusion_of,
+    Comparison, Entry, ExitDetails, Incident, LogReading, LogSummary, NodeId, Notice, Party,
+    ResendRecord, SimTime, Stall, assertions::AssertionSummary, conclusion_of,
 };
 
 /// The number of entries at the end of a history among which a [`Notice::Resent`] is.
@@ -64,11 +64,20 @@ pub fn assertion_summary(history: &[Entry]) -> Option<AssertionSummary> {
 
 /// Returns the summary of the nodes' output, unless it is empty or the run was stopped early.
 pub fn log_summary(history: &[Entry]) -> Option<LogSummary> {
+    find_log_summary(history).cloned()
+}
+
+/// Returns the terms and indexes that invariants have captured. A run that was stopped early has none.
+pub fn log_readings(history: &[Entry]) -> &[LogReading] {
+    find_log_summary(history).map_or(&[], |summary| &summary.readings)
+}
+
+fn find_log_summary(history: &[Entry]) -> Option<&LogSummary> {
     // Only conclusions and the entries that end the run follow it, and they all have its time.
     let end = history.last()?.t;
     let mut last = history.iter().rev().take_while(|entry| entry.t == end);
     last.find_map(|entry| match entry.what.notice()? {
-        Notice::Logs(summary) => Some(LogSummary::clone(summary)),
+        Notice::Logs(summary) => Some(&**summary),
         _ => None,
     })
 }

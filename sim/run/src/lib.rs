@@ -161,7 +161,7 @@ pub use record::{
     divergence::{ItemId, ReplicaItems, ReplicaState, StateItems, StateMeasure},
     error_lines::HealthyLines,
     history_sink::HistorySink,
-    invariants::{CapturedGroup, CapturedValues, InvariantRule},
+    invariants::{CapturedGroup, CapturedValues, InvariantRule, LOG_GROUPS},
     io_tracker::{CLIENT_SIDE_ROUTING, NO_PEER_MESSAGES, RESTART_WITHOUT_DISK_READ},
     link_survey::Links,
     monitor::ContinueFn,

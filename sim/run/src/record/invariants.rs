@@ -6,14 +6,19 @@
 
 mod evidence;
 mod number;
+mod readings;
 #[cfg(test)]
 mod tests;
+
+pub use readings::LOG_GROUPS;
 
 use crate::thresholds::INVARIANT_KEYS_MAX;
 use evidence::Evidence;
 use number::Number;
+use readings::Readings;
 use squall_history::{
-    Incident, IncidentKind, InvariantState, NodeId, SimTime, Stage, Subject, ValueSource,
+    Incident, IncidentKind, InvariantState, LogReading, NodeId, SimTime, Stage, Subject,
+    ValueSource,
     assertions::{escape, short_message},
     named_incident,
 };
@@ -54,6 +59,8 @@ pub struct CapturedValues<'a> {
     pub value: &'a [CapturedGroup<'a>],
     /// The groups in `per`. Only values for which these are equal are compared.
     pub per: &'a [CapturedGroup<'a>],
+    /// The groups of the match that are among [`LOG_GROUPS`], whether or not the rule names them.
+    pub log: &'a [CapturedGroup<'a>],
     /// The text that a violation quotes.
     pub line: &'a str,
     /// True if a fault has ended one of the node's processes during this boot.
@@ -117,6 +124,7 @@ struct Tracker {
 pub(crate) struct Invariants {
     by_name: BTreeMap<String, Tracker>,
     has_fault: bool,
+    readings: Readings,
 }
 
 impl Invariants {
@@ -144,11 +152,18 @@ impl Invariants {
     pub(crate) fn add(&mut self, source: Source, values: CapturedValues<'_>) -> Option<Incident> {
         let tracker = self.by_name.get_mut(values.invariant);
         let tracker = tracker.expect("an invariant is declared before it has a value");
-        if tracker.violators.is_some() {
-            return None;
+        let mut violation = None;
+        if tracker.violators.is_none() {
+            let stage = tracker.evidence.stage(source.node, self.has_fault);
+            violation = tracker.add(source, stage, values);
         }
-        let stage = tracker.evidence.stage(source.node, self.has_fault);
-        tracker.add(source, stage, values)
+        self.readings.add(source, values, violation.is_some());
+        violation
+    }
+
+    /// Removes and returns the terms and indexes that the values have shown.
+    pub(crate) fn take_readings(&mut self) -> Vec<LogReading> {
+        self.readings.take()
     }
 
     /// Discards the reports of a node that has lost data, and so cannot be held to them.

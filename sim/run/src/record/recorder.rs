@@ -714,6 +714,7 @@ impl RecorderState {
             node_errors: std::mem::take(&mut self.node_errors),
             skipped_tests: self.skipped_tests.take(),
             passed_tests: std::mem::take(&mut self.passed_tests),
+            readings: self.invariants.take_readings(),
         };
         if summary != LogSummary::default() && !self.stopped && self.history.len() < HISTORY_MAX {
             let what = Notice::Logs(Box::new(summary)).into();

@@ -7,7 +7,7 @@ use crate::{
 };
 use regex_lite::{Captures, Match};
 use squall_input::secrets::Secrets;
-use squall_run::{CapturedGroup, CapturedValues, Reporter};
+use squall_run::{CapturedGroup, CapturedValues, LOG_GROUPS, Reporter};
 use std::{
     collections::BTreeMap,
     sync::{Arc, atomic::Ordering::Relaxed},
@@ -92,16 +92,19 @@ impl InvariantReader {
         let line = shorten(&self.secrets.hide(text));
         let has_lost_process = self.monitor.disruption().has_lost_process;
         for found in all {
+            let group = |name| {
+                let part = found.name(name)?;
+                Some(CapturedGroup {
+                    name,
+                    text: part.as_str(),
+                    shown: show(part),
+                })
+            };
             let [value, per] = [&invariant.value, &invariant.per].map(|names| {
-                Vec::from_iter(names.iter().map(|name| {
-                    let part = found.name(name).expect("a match has all groups");
-                    CapturedGroup {
-                        name,
-                        text: part.as_str(),
-                        shown: show(part),
-                    }
-                }))
+                let groups = names.iter().map(|name| group(name.as_str()));
+                Vec::from_iter(groups.map(|it| it.expect("a match has all groups")))
             });
+            let log = Vec::from_iter(LOG_GROUPS.into_iter().filter_map(group));
             let excerpt = label.zip(found.get(0));
             let excerpt = excerpt.map(|(label, part)| shorten(&format!("{label}: {}", show(part))));
             self.reporter.report_values(CapturedValues {
@@ -109,6 +112,7 @@ impl InvariantReader {
                 rule: invariant.rule,
                 value: &value,
                 per: &per,
+                log: &log,
                 has_lost_process,
                 line: excerpt.as_ref().unwrap_or(&line),
             });

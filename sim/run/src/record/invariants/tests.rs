@@ -24,6 +24,7 @@ fn add(all: &mut Invariants, rule: InvariantRule, row: Row<'_>) -> Option<Incide
         rule,
         value: &value,
         per: &[group("shard", key)],
+        log: &value,
         line,
         has_lost_process: false,
     };
@@ -234,4 +235,54 @@ fn an_agreed_value_lasts_until_every_node_that_reported_it_has_lost_data() {
         let incident = add(&mut all, Agree, (wiped[0], 2, "7", "bad"));
         assert_eq!(incident.is_some(), is_violated, "{wiped:?}");
     }
+}
+
+/// Reports `groups` for a rule that compares the first of them for each of those that `per` names.
+fn capture(all: &mut Invariants, at: u64, groups: &[(&str, &str)], per: &[&str]) {
+    let groups = Vec::from_iter(groups.iter().map(|(name, text)| group(name, text)));
+    let per = Vec::from_iter(groups.iter().filter(|it| per.contains(&it.name)).cloned());
+    let values = CapturedValues {
+        invariant: "rule",
+        rule: NeverDecreases,
+        value: &groups[..1],
+        per: &per,
+        log: &groups,
+        line: "",
+        has_lost_process: false,
+    };
+    let (at, node, boot) = (SimTime(at), NodeId(1), 1);
+    all.note_boot("rule", node, boot);
+    all.add(Source { at, node, boot }, values);
+}
+
+#[test]
+fn the_names_of_groups_give_a_reading_its_meaning() {
+    let read = |groups: &[(&str, &str)], per: &[&str]| {
+        let mut all = declared();
+        capture(&mut all, 5, groups, per);
+        // A repetition adds nothing.
+        capture(&mut all, 6, groups, per);
+        let text = serde_json::to_string(&all.take_readings()).unwrap();
+        text.replace(r#""at_ns":5,"node":1,"#, "").replace('"', "")
+    };
+    let both = [("term", "3"), ("index", "0x10")];
+    assert_eq!(read(&both, &[]), "[{term:3,index:16,is_last:true}]");
+    assert_eq!(read(&both, &["index"]), "[{index:16,entry_term:3}]");
+    let sharded = [("commit", "1.2e+06"), ("shard", "b")];
+    assert_eq!(read(&sharded, &["shard"]), "[{log:shard b,commit:1200000}]");
+    for text in ["-1", "0.5", "x", "18446744073709551615"] {
+        assert_eq!(read(&[("index", text)], &[]), "[]");
+    }
+}
+
+#[test]
+fn many_readings_are_thinned_out_except_for_the_violation_and_the_latest() {
+    let mut all = declared();
+    for at in 1..=21_000 {
+        let index = if at == 7 { 0 } else { at };
+        capture(&mut all, at, &[("index", &index.to_string())], &[]);
+    }
+    let times = Vec::from_iter(all.take_readings().iter().map(|it| it.at.0));
+    assert!(times.len() <= 10_000 && times.is_sorted() && times.contains(&7));
+    assert!(times.ends_with(&Vec::from_iter(17_000..=21_000)));
 }
