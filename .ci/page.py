@@ -1,13 +1,15 @@
 """Opens a run's page in Chromium, and uses it as a reader would. Called by .ci/page."""
 
+import itertools
 import pathlib
+import re
 import shutil
 import sys
 
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect, sync_playwright
 
-PAGE, TRACED = (pathlib.Path(path).resolve() for path in sys.argv[1:])
+PAGE, TRACED, LOGS = (pathlib.Path(path).resolve() for path in sys.argv[1:])
 expect.set_options(timeout=30_000)
 
 
@@ -20,6 +22,14 @@ def opened(browser, file=PAGE, **options):
     page.on("request", lambda request: wrong.append(request.url) if request.url != file.as_uri() else None)
     page.goto(file.as_uri())
     return page, wrong
+
+
+def entries(table):
+    """The term at each index, for each node in a figure of logs."""
+    headings, *rows = table.evaluate("table => [...table.rows].map(row => [...row.cells].map(cell => cell.textContent))")
+    ranges = [heading.split("-") for heading in headings[1:-1]]
+    indexes = [range(int(ends[0]), int(ends[-1]) + 1) for ends in ranges]
+    return {row[0]: {index: term for span, term in zip(indexes, row[1:-1]) for index in span if term} for row in rows}
 
 
 with sync_playwright() as playwright:
@@ -62,9 +72,44 @@ with sync_playwright() as playwright:
     expect(page.locator("#states")).to_contain_text("n1 ")
     assert wrong == [], wrong
 
-    for scheme in ["light", "dark"]:
+    # The logs come first. After each write, the script draws the same entries as the step's own figure.
+    page, wrong = opened(browser, LOGS)
+    steps = page.locator("figure:has(.moment)")
+    expect(steps.first).to_be_in_viewport()
+    expect(page.locator(".guilty")).to_have_count(1)
+    # Other steps may be followed by an append at the same instant.
+    writes = steps.filter(has_text=re.compile("appends|overwrites"))
+    assert writes.count() >= 3, writes.count()
+    for step in writes.all():
+        moment = step.locator(".moment")
+        moment.click()
+        page.mouse.move(0, 0)
+        expect(page.locator("#clock")).to_have_text(f"{int(moment.get_attribute('data-at')) / 1e6:.3f} s")
+        assert entries(page.locator("#replicas table")) == entries(step.locator("table")), moment.text_content()
+
+    caption = page.locator("#replicas figcaption")
+    page.locator("#slider").fill("0")
+    for _ in range(2):
+        page.get_by_role("button", name="Next election").click()
+    expect(page.locator("#replicas-note")).to_contain_text("After 2 of")
+    expect(caption).to_contain_text("is elected leader of term 3")
+    page.get_by_role("button", name="Previous election").click()
+    expect(caption).to_contain_text("is elected leader of term 2")
+    page.locator("#chart").hover(position={"x": 900, "y": 50})
+    expect(caption).not_to_contain_text("elected")
+    page.mouse.move(0, 0)
+    expect(caption).to_contain_text("is elected leader of term 2")
+
+    height = lambda: page.locator("#chart").bounding_box()["height"]
+    folded = height()
+    page.get_by_label("A lane for every client").check()
+    page.evaluate("new Promise(requestAnimationFrame)")
+    assert height() > folded + 300, (folded, height())
+    assert wrong == [], wrong
+
+    for scheme, file in itertools.product(["light", "dark"], [PAGE, LOGS]):
         # Axe is a script of its own, which the page would not let in.
-        page, wrong = opened(browser, color_scheme=scheme, bypass_csp=True)
+        page, wrong = opened(browser, file, color_scheme=scheme, bypass_csp=True)
         expect(page.locator("#ops tr").first).to_be_visible()
         found = Axe().run(page)
         assert found.violations_count == 0, found.generate_report()

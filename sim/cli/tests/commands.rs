@@ -93,6 +93,7 @@ mod python;
 mod recovery;
 mod reference;
 mod regressions;
+mod replicated_logs;
 mod reports;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod requests;

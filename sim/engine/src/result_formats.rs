@@ -117,7 +117,7 @@ pub fn explain_json(explanation: &Explanation) -> String {
     let mut search = "";
     for finding in &explanation.findings {
         match finding {
-            Finding::Plan { .. } | Finding::Cause(_) => {}
+            Finding::Plan { .. } | Finding::Cause(_) | Finding::Logs(_) => {}
             Finding::Violation {
                 violation,
                 at,

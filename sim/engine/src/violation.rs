@@ -396,6 +396,9 @@ pub(crate) struct Failure {
     /// The step that the checker blames, if there is one.
     #[serde(default)]
     pub(crate) guilty: Option<GuiltyStep>,
+    /// A picture of the nodes' logs, if they explain it. Only `find_failure` draws one.
+    #[serde(default)]
+    pub(crate) logs: Option<String>,
 }
 
 /// The step with which a node broke a protocol.
@@ -454,6 +457,7 @@ impl Failure {
                 .flat_map(|symptom| &symptom.ops)
                 .map(|op| OpId(*op))
                 .collect(),
+            logs: None,
             guilty: witness.blame.as_ref().map(|blame| {
                 let places = CodePlace::of_blame(witness, history).into_iter();
                 GuiltyStep {

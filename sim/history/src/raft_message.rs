@@ -65,6 +65,19 @@ pub enum RaftMessage {
     },
 }
 
+impl RaftMessage {
+    /// Returns the log index about which the sender makes a statement.
+    pub fn index(&self) -> Option<u64> {
+        match self {
+            RaftMessage::VoteRequest { last, .. }
+            | RaftMessage::Acknowledgement { last }
+            | RaftMessage::Commit { last, .. } => Some(last.index),
+            RaftMessage::ReadIndex { index, .. } => Some(*index),
+            RaftMessage::VoteGrant { .. } => None,
+        }
+    }
+}
+
 /// Writes a phrase that follows the sender's name.
 impl fmt::Display for RaftMessage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -40,8 +40,6 @@ pub(crate) struct Chart {
     pub(crate) last: u64,
     /// Each node's state changes, as (time, state symbol, term).
     pub(crate) nodes: BTreeMap<NodeId, Vec<(u64, char, Option<u64>)>>,
-    /// Each node's progress, as (time, applied index, commit index).
-    pub(crate) progress: BTreeMap<NodeId, Vec<(u64, u64, u64)>>,
     pub(crate) ops: Vec<OpRow>,
     /// The faults, as (id, description, start, end).
     pub(crate) faults: Vec<(String, String, u64, u64)>,
@@ -233,50 +231,6 @@ fn event_log(report: &RunReport, history: &[Entry], names: &NodeNames) -> Vec<(u
     lines
 }
 
-/// The maximum number of progress samples per node.
-const SAMPLES_MAX: usize = 2_000;
-
-fn progress(history: &[Entry]) -> BTreeMap<NodeId, Vec<(u64, u64, u64)>> {
-    let mut all: BTreeMap<NodeId, Vec<(u64, u64, u64)>> = BTreeMap::new();
-    for entry in history {
-        let EntryKind::Node {
-            node,
-            saw: observation,
-        } = &entry.what
-        else {
-            continue;
-        };
-        let samples = all.entry(*node).or_default();
-        let (_, applied, committed) = samples.last().copied().unwrap_or_default();
-        let now = match observation {
-            Observation::Booted { .. } => (0, 0),
-            Observation::Apply { first, state } => {
-                (first + (state.len() as u64).max(1) - 1, committed)
-            }
-            Observation::Commit { index, .. } => (applied, *index),
-            Observation::SnapshotInstalled { index, .. } | Observation::Restored { index, .. } => {
-                (*index, committed.max(*index))
-            }
-            _ => continue,
-        };
-        samples.push((micros(entry.t), now.0, now.1));
-    }
-    for samples in all.values_mut() {
-        // Downsample by keeping the last sample of each chunk.
-        let every = samples.len().div_ceil(SAMPLES_MAX).max(1);
-        *samples = samples
-            .chunks(every)
-            .filter_map(|chunk| chunk.last().copied())
-            .collect();
-    }
-    all.retain(|_, samples| {
-        samples
-            .iter()
-            .any(|(_, applied, committed)| applied + committed > 0)
-    });
-    all
-}
-
 /// The maximum number of occurrences shown for each event.
 const EVENTS_MAX: usize = 500;
 
@@ -396,7 +350,6 @@ pub(crate) fn named_chart(report: &RunReport, history: &[Entry], names: &NodeNam
             .collect(),
         last: micros(last).max(1),
         nodes,
-        progress: progress(history),
         ops: rows(history, ops, last),
         faults: bands(history, SimTime(0), last)
             .into_iter()

@@ -32,6 +32,7 @@ mod bands;
 mod basis;
 mod binaries;
 mod bugs;
+mod bystanders;
 mod cause;
 mod chart;
 mod check;
@@ -70,6 +71,7 @@ mod program;
 mod record;
 mod recovery;
 mod remarks;
+mod replicas;
 mod reproduce;
 mod requests;
 mod result;
@@ -117,6 +119,7 @@ pub use nightly::{
 };
 pub use obligation::{Obligation, ObligationState};
 pub use parse_error::ParseError;
+pub use picture::logs_picture;
 pub use plain::{escape_for_log, escape_line, escape_markdown, wrap_text};
 pub use problems::Problem;
 pub use program::{

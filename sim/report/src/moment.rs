@@ -1,4 +1,4 @@
-//! Shows a run at one point in time: node states, active faults, pending operations and in-flight
+//! Shows a run at one point in time: node states and logs, active faults, pending operations and in-flight
 //! messages.
 
 use crate::{
@@ -6,42 +6,29 @@ use crate::{
     names::NodeNames,
     node_log::role_name,
     plain::{flat, printable},
+    replicas::{Replica, Replicas, logs_at, replay},
     trace::describe_event,
 };
 use serde_json::{Map, Value, json};
 use squall_collections::DynSort;
-use squall_history::{Entry, EntryKind, NodeId, Observation, OpId, ProbedState, Role, SimTime};
+use squall_history::{Entry, EntryKind, NodeId, Observation, OpId, ProbedState, SimTime};
 use squall_wire::TraceEvent;
 use std::{collections::BTreeMap, fmt::Write as _};
 
-#[derive(Default)]
-struct NodeState {
-    up: bool,
-    incarnation: u32,
-    term: Option<u64>,
-    role: Option<Role>,
-    last: Option<u64>,
-    committed: Option<u64>,
-    applied: Option<u64>,
-}
-
-/// Returns the state of every node at time `at`. A node that is down keeps its last reported term
-/// and indexes.
-fn nodes_at(history: &[Entry], at: SimTime) -> BTreeMap<NodeId, NodeState> {
-    let mut nodes: BTreeMap<NodeId, NodeState> = BTreeMap::new();
+/// Returns the state of every node at time `at` in the first of `logs`, which `history` has.
+fn nodes_at(history: &[Entry], logs: &[Replicas<'_>], at: SimTime) -> BTreeMap<NodeId, Replica> {
+    let (mut nodes, states) = (BTreeMap::new(), logs[0].states_at(at));
     for entry in history {
-        if let EntryKind::Node {
-            node,
-            saw: observation,
-        } = &entry.what
-        {
-            let state = nodes.entry(*node).or_default();
-            if entry.t <= at {
-                apply_observation(state, observation);
-            }
+        if let EntryKind::Node { node, .. } = &entry.what {
+            let state = || states.get(node).copied().cloned().unwrap_or_default();
+            nodes.entry(*node).or_insert_with(state);
         }
     }
     nodes
+}
+
+fn is_up(node: &Replica) -> bool {
+    node.boot > 0 && !node.is_down
 }
 
 /// Formats the state of every node at time `at` as a table. A column is omitted if no node has
@@ -59,15 +46,15 @@ pub(crate) fn node_table(history: &[Entry], at: SimTime, names: &NodeNames) -> S
     ];
     let mut rows = Vec::new();
     let number = |n: Option<u64>| n.map_or(MISSING.to_string(), |n| n.to_string());
-    for (id, node) in nodes_at(history, at) {
-        let up = match (node.up, node.incarnation) {
+    for (id, node) in nodes_at(history, &replay(history), at) {
+        let up = match (is_up(&node), node.boot) {
             (true, n) => format!("up, boot {n}"),
             (false, 0) => "not started yet".to_string(),
             (false, _) => "down".to_string(),
         };
         let role = node.role.map_or(MISSING, role_name);
         let [term, last, committed, applied] =
-            [node.term, node.last, node.committed, node.applied].map(number);
+            [node.term, node.last(), node.committed, node.applied].map(number);
         rows.push([
             names.label(id),
             up,
@@ -163,22 +150,22 @@ impl Moment<'_> {
     /// Returns the state as JSON. Times are in virtual nanoseconds.
     pub fn json(&self) -> Value {
         let services = self.services();
-        let node = |(id, node): (NodeId, NodeState)| {
+        let node = |(id, node): (NodeId, Replica)| {
             let not_durable = self
                 .inside
                 .map(|(probed, _)| probed.not_durable.get(&id).cloned().unwrap_or_default());
             let object = json!({
-                "up": node.up,
-                "starts": node.incarnation,
+                "up": is_up(&node),
+                "starts": node.boot,
                 "role": node.role.map(role_name),
                 "term": node.term,
-                "log_ends": node.last,
+                "log_ends": node.last(),
                 "committed": node.committed, "applied": node.applied, "holds": services.get(&id),
                 "not_durable": not_durable,
             });
             (id.to_string(), object)
         };
-        let nodes: Map<String, Value> = nodes_at(self.history, self.at)
+        let nodes: Map<String, Value> = nodes_at(self.history, &replay(self.history), self.at)
             .into_iter()
             .map(node)
             .collect();
@@ -229,6 +216,7 @@ impl std::fmt::Display for Moment<'_> {
             self.at,
             node_table(self.history, self.at, &NodeNames::default())
         );
+        out += &logs_at(&replay(self.history), self.at);
         write_service_states(&self.services(), &mut out);
         for (node, files) in self
             .inside
@@ -362,54 +350,6 @@ fn write_service_states(services: &BTreeMap<NodeId, Value>, out: &mut String) {
             .for_each(|path| line!(out, " {}: absent", flat(path)));
     }
     out.push('\n');
-}
-
-fn apply_observation(node: &mut NodeState, observation: &Observation) {
-    match observation {
-        Observation::Booted { incarnation, .. } => {
-            *node = NodeState {
-                up: true,
-                incarnation: *incarnation,
-                ..Default::default()
-            }
-        }
-        Observation::Stopped => (node.up, node.role) = (false, None),
-        Observation::Role { term, role, .. } => (node.term, node.role) = (Some(*term), Some(*role)),
-        Observation::Vote { term, .. } => node.term = node.term.max(Some(*term)),
-        Observation::Append { entries } => {
-            node.last = entries.last().map(|mark| mark.0).or(node.last)
-        }
-        Observation::Truncate { after } => node.last = *after,
-        Observation::Purge { upto, .. } => node.last = node.last.max(Some(*upto)),
-        Observation::Commit { index, .. } => node.committed = Some(*index),
-        Observation::Apply { first, state } => {
-            node.applied = Some(first + (state.len() as u64).max(1) - 1)
-        }
-        Observation::SnapshotInstalled { index, .. } | Observation::Restored { index, .. } => {
-            node.applied = Some(*index);
-            (node.last, node.committed) = (
-                node.last.max(Some(*index)),
-                node.committed.max(Some(*index)),
-            );
-        }
-        Observation::Refused { .. }
-        | Observation::Lost { .. }
-        | Observation::Panicked { .. }
-        | Observation::SnapshotBuilt { .. }
-        | Observation::Members { .. }
-        | Observation::EffectiveMembership(_)
-        | Observation::Synced { .. }
-        | Observation::Forgot { .. }
-        | Observation::Membership { .. }
-        | Observation::ClockBound { .. }
-        | Observation::Failpoint { .. }
-        | Observation::Disk { .. }
-        | Observation::Reached { .. }
-        | Observation::State { .. }
-        | Observation::Group { .. }
-        | Observation::Shard { .. }
-        | Observation::Final { .. } => {}
-    }
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use crate::{
     impact::{Impact, ImpactKind},
     node_log::{JOURNAL_ABORTED, describe, host_of},
     plain::one_line,
+    replicas::{Frame, Part, Storyboard, replay},
     suspects::Suspect,
     values::response,
 };
@@ -59,6 +60,8 @@ enum Reason {
     Culprit,
     WitnessOperation,
     Fault,
+    /// A node changed its replicated log, or was elected, on the way to the violation.
+    LogStep,
     /// A node panicked or exited with an error.
     Damage,
     Heal,
@@ -79,6 +82,7 @@ impl Reason {
     /// the latest lines are kept.
     fn quota(self) -> usize {
         match self {
+            Reason::LogStep => 6,
             Reason::WitnessOperation | Reason::Fault => 5,
             Reason::NodeChange | Reason::Reaction => 3,
             Reason::Culprit
@@ -106,6 +110,7 @@ enum Subject<'h> {
     /// An operation, and its error if it had one before the violation.
     Operation(&'h CompletedOp, Option<&'h str>),
     Event(NodeId, &'h str),
+    Step(NodeId, &'h Frame),
     Effect(&'h Impact<'h>),
     EffectEnd(&'h Impact<'h>),
     Heal,
@@ -191,7 +196,11 @@ pub(crate) fn narrative(
         .map_or(0, |last| last + 1);
     let view = View::new(history);
     let before = &history[..end];
+    let board = Storyboard::of(&replay(history), &[witness]).filter(|it| it.is_evidence);
     let mut candidates = node_candidates(before, witness, involved);
+    if let Some(board) = &board {
+        add_steps(&mut candidates, before, board);
+    }
     let has_culprit = candidates.iter().any(|c| c.reason <= Reason::Culprit);
     candidates.extend(operation_candidates(
         before,
@@ -216,6 +225,7 @@ pub(crate) fn narrative(
                 operation(op, &cited, nodes.get(&op.id), error, op.ended_at < end),
             ),
             Subject::Event(node, name) => (node.to_string(), short(format!("reports `{name}`"))),
+            Subject::Step(node, frame) => (node.to_string(), short(frame.text.clone())),
             Subject::Effect(impact) => (impact.fault().id.clone(), short(impact.text())),
             Subject::EffectEnd(impact) => (impact.fault().id.clone(), ending(impact)),
             Subject::Heal => ("heal".to_string(), "the fault phase ends".to_string()),
@@ -281,6 +291,37 @@ fn node_candidates<'h>(
         _ => None,
     };
     before.iter().enumerate().filter_map(candidate).collect()
+}
+
+/// Puts the steps of `board` up to the violation in the place of the nodes' routine work.
+fn add_steps<'h>(candidates: &mut Vec<Candidate<'h>>, before: &[Entry], board: &'h Storyboard) {
+    // The guilty step has its own line.
+    for frame in board
+        .frames
+        .iter()
+        .filter(|it| it.part != Some(Part::GuiltyStep))
+    {
+        let Some(node) = frame.node else { continue };
+        // What an invariant has captured has no entry, and the violation quotes it.
+        let is_own = |entry: &Entry| {
+            entry.t == frame.at
+                && matches!(entry.what, EntryKind::Node { node: of, .. } if of == node)
+        };
+        let Some(index) = before.iter().rposition(is_own) else {
+            continue;
+        };
+        candidates.retain(|other| match other.reason {
+            Reason::Leader | Reason::Routine => false,
+            Reason::Culprit | Reason::NodeChange => !is_own(&before[other.index]),
+            _ => true,
+        });
+        let reason = if frame.part.is_some() {
+            Reason::Culprit
+        } else {
+            Reason::LogStep
+        };
+        candidates.push(Subject::Step(node, frame).at(index, reason));
+    }
 }
 
 /// Returns the events, such as a failover, that nodes reported only after a fault. Each is shown

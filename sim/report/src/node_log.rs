@@ -243,7 +243,7 @@ pub(crate) fn describe(observation: &Observation) -> String {
 }
 
 /// Formats an index range as `5` or `5 to 9`.
-fn span(first: u64, last: u64) -> String {
+pub(crate) fn span(first: u64, last: u64) -> String {
     if first == last {
         first.to_string()
     } else {

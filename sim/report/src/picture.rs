@@ -9,9 +9,12 @@
 //! ```
 
 use crate::{
+    RunReport,
     bands::{bands, draw_bands},
+    chart::sorted_violations,
     names::NodeNames,
-    plain::{flat, one_line},
+    plain::{flat, one_line, printable},
+    replicas::{Storyboard, replay, storyboard_text},
     states::{labelled, node_lanes},
     values::response,
 };
@@ -68,6 +71,31 @@ pub(crate) fn picture(
     } else {
         operations(history, witness, widths, names)
     }
+}
+
+/// Draws the nodes' replicated logs at the steps around a violation. Returns `None` unless `witness`
+/// cites a step in a log, or nodes have committed different entries.
+pub fn logs_picture(history: &[Entry], witness: &Witness) -> Option<String> {
+    let board = Storyboard::of(&replay(history), &[witness]).filter(|it| it.is_evidence)?;
+    Some(printable(&storyboard_text(
+        &board,
+        None,
+        &NodeNames::default(),
+    )))
+}
+
+/// Like [`logs_picture`], for the violation of `report` that the logs explain best.
+pub(crate) fn named_logs_picture(
+    report: &RunReport,
+    history: &[Entry],
+    names: &NodeNames,
+) -> Option<String> {
+    let witnesses = Vec::from_iter(sorted_violations(report).into_iter().map(|it| it.1));
+    if witnesses.is_empty() {
+        return None;
+    }
+    let board = Storyboard::of(&replay(history), &witnesses).filter(|it| it.is_evidence)?;
+    Some(storyboard_text(&board, report.columns, names))
 }
 
 /// The length of the period shown before a violation.

@@ -4,7 +4,7 @@ use crate::names::NodeNames;
 use squall_collections::{Collect, Lookup};
 use squall_history::{ClientId, Entry, EntryKind, NodeId, Observation, OpEnd, Role, SimTime, View};
 use squall_linear::Lanes;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns each change of a node's state, with its term if known. The states are `L` (leader), `C`
 /// (candidate), `·` (running) and `x` (down).
@@ -121,11 +121,13 @@ pub(crate) fn labelled(
 }
 
 /// Draws a timeline row of each client's operations, up to the time `last`. The symbols are `█`
-/// (ok), `?` (unknown), `!` (failed) and `─` (pending).
+/// (ok), `?` (unknown), `!` (failed) and `─` (pending). The clients in `folded` share the row of the
+/// last of them.
 pub(crate) fn client_lanes(
     history: &[Entry],
     last: SimTime,
     columns: usize,
+    folded: &BTreeSet<ClientId>,
 ) -> BTreeMap<ClientId, String> {
     let scale = Lanes::new(0, columns);
     let mut lanes: BTreeMap<ClientId, Vec<char>> = BTreeMap::new();
@@ -140,7 +142,9 @@ pub(crate) fn client_lanes(
         })
         .collect();
     for op in View::new(history).ops() {
-        let lane = lanes.entry(op.client).or_insert_with(|| vec![' '; columns]);
+        let shared = folded.last().filter(|_| folded.contains(&op.client));
+        let client = *shared.unwrap_or(&op.client);
+        let lane = lanes.entry(client).or_insert_with(|| vec![' '; columns]);
         let (at, mark) = match op.end {
             OpEnd::Ok(at, _) => (at, '█'),
             OpEnd::Fail(at) => (at, '!'),

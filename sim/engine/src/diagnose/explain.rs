@@ -254,6 +254,9 @@ pub fn explain(
     if let Some(step) = &failure.guilty {
         runner.report(Finding::Guilty(step.clone()));
     }
+    if let Some(logs) = &failure.logs {
+        runner.report(Finding::Logs(logs.clone()));
+    }
     let cause = reduced.map(|reduced| reduced.cause);
     response::trace_response(&mut runner, &plan, Response::of(&failure, &history))?;
     experiments::report_cause(

@@ -6,6 +6,7 @@
 mod binaries;
 mod failure;
 mod lines;
+mod logs;
 mod nightly;
 mod orders;
 mod run;

@@ -1,11 +1,16 @@
 //! The `svg` format: the whole run as one image, for a pull request or a web page.
 
+mod logs;
+
 use super::Format;
 use crate::{
     RunReport,
     bands::bands,
+    bystanders::bystanders,
+    chart::sorted_violations,
     names::NodeNames,
     plain::{one_line, xml},
+    replicas::{Storyboard, replay},
     states::{client_lanes, labelled, node_lanes},
 };
 use maud::{Html, html};
@@ -17,7 +22,7 @@ pub(super) const FORMAT: Format = Format {
     run: Some(|report, history| write(report, history, &NodeNames::default())),
     ..Format::new(
         "svg",
-        "a picture of the whole run: nodes, clients, faults, and violations",
+        "a picture of the whole run: nodes, clients, faults, violations, and the logs behind them",
     )
 };
 
@@ -27,8 +32,10 @@ const NAMES: usize = 170;
 const COLUMN: usize = 2;
 /// The height of one lane, that is, one row of the timeline.
 const LANE: usize = 16;
-/// The height of the header above the timeline's first row.
-const TOP: usize = 44;
+/// The height of the title.
+const TITLE: usize = 22;
+/// The height of the time axis above the timeline's first row.
+const AXIS: usize = 22;
 
 /// The number of time columns.
 const COLUMNS: usize = 400;
@@ -53,7 +60,9 @@ const SYMBOLS: [(char, &str, usize, &str); 9] = [
 ];
 
 pub(super) fn write(report: &RunReport, history: &[Entry], names: &NodeNames) -> String {
-    xml(&picture(report, history, names).into_string()) + "\n"
+    let witnesses = Vec::from_iter(sorted_violations(report).into_iter().map(|it| it.1));
+    let board = Storyboard::of(&replay(history), &witnesses).filter(|it| it.is_evidence);
+    xml(&picture(report, history, names, board.as_ref()).into_string()) + "\n"
 }
 
 /// Splits a row of the text timeline into stretches of equal symbols, as (first column, length,
@@ -70,8 +79,30 @@ fn marks(lane: &str) -> Vec<(usize, usize, char)> {
     marks
 }
 
-/// Renders the run as an SVG element that a page can embed.
-pub(super) fn picture(report: &RunReport, history: &[Entry], names: &NodeNames) -> Html {
+/// Returns the letters of the frames of `board` with their places on an axis that ends at `last`.
+/// Letters that would overlap share a place.
+fn letters(board: &Storyboard, last: SimTime) -> Vec<(usize, String)> {
+    let mut places: Vec<(usize, String)> = Vec::new();
+    for (position, frame) in board.frames.iter().enumerate() {
+        let x = NAMES + COLUMN * Lanes::new(0, COLUMNS).column(frame.at.0, 0, last.0);
+        let letter = Storyboard::letter(position);
+        match places.last_mut() {
+            Some((previous, letters)) if x < *previous + 4 * (letters.len() + 1) => {
+                letters.push(letter)
+            }
+            _ => places.push((x, letter.to_string())),
+        }
+    }
+    places
+}
+
+/// Renders the run as an SVG element that a page can embed, with the frames of `board` above it.
+pub(super) fn picture(
+    report: &RunReport,
+    history: &[Entry],
+    names: &NodeNames,
+    board: Option<&Storyboard>,
+) -> Html {
     let (first, last) = (
         SimTime(0),
         history.last().map_or(SimTime(1), |entry| entry.t),
@@ -92,9 +123,19 @@ pub(super) fn picture(report: &RunReport, history: &[Entry], names: &NodeNames) 
     };
     let nodes = node_lanes(history, (first, last), COLUMNS, 'C');
     let nodes = labelled(nodes, history, (first, last), names).into_iter();
-    let clients = client_lanes(history, last, COLUMNS)
-        .into_iter()
-        .map(|(client, lane)| (client.to_string(), lane, String::new()));
+    let folded = bystanders(history, &sorted_violations(report));
+    let clients = client_lanes(history, last, COLUMNS, &folded).into_iter();
+    let clients = clients.map(|(client, lane)| {
+        if folded.contains(&client) {
+            (
+                format!("{} uninvolved clients", folded.len()),
+                lane,
+                String::new(),
+            )
+        } else {
+            (client.to_string(), lane, String::new())
+        }
+    });
     let active = faults
         .iter()
         .take(FAULTS_MAX)
@@ -125,7 +166,10 @@ pub(super) fn picture(report: &RunReport, history: &[Entry], names: &NodeNames) 
             )
         })
         .collect();
-    let (width, lowest) = (NAMES + COLUMN * COLUMNS + 10, TOP + lanes.len() * LANE);
+    let width = NAMES + COLUMN * COLUMNS + 10;
+    let panels = board.map(|board| logs::panels(board, names, width, TITLE));
+    let top = panels.as_ref().map_or(TITLE, |(_, bottom)| *bottom) + AXIS;
+    let lowest = top + lanes.len() * LANE;
     let title = format!(
         "{}{}: {}",
         one_line(&report.scenario, 60),
@@ -138,26 +182,30 @@ pub(super) fn picture(report: &RunReport, history: &[Entry], names: &NodeNames) 
             font-family="system-ui, sans-serif" font-size="11" {
             rect width="100%" height="100%" fill="#ffffff" {}
             text x="6" y="16" font-size="13" font-weight="bold" fill="#111111" { (title) }
-            text x=(NAMES) y=(TOP - 10) fill="#444444" { "0s" }
-            text x=(width - 10) y=(TOP - 10) fill="#444444" text-anchor="end" { (last) }
+            @if let Some((panels, _)) = &panels { (panels) }
+            @for (x, letters) in board.map(|board| letters(board, last)).unwrap_or_default() {
+                text x=(x) y=(top - 2) fill="#111111" text-anchor="middle" { (letters) }
+            }
+            text x=(NAMES) y=(top - 10) fill="#444444" { "0s" }
+            text x=(width - 10) y=(top - 10) fill="#444444" text-anchor="end" { (last) }
             @for (at, (name, lane, note)) in lanes.iter().enumerate() {
-                text x="6" y=(TOP + at * LANE + 12) fill="#111111" { (name) }
+                text x="6" y=(top + at * LANE + 12) fill="#111111" { (name) }
                 @for (column, many, symbol) in marks(lane) {
                     @let style = SYMBOLS.iter().find(|(known, ..)| *known == symbol);
                     @if let Some((_, colour, height, _)) = style {
-                        rect x=(NAMES + column * COLUMN) y=(TOP + at * LANE + (LANE - height) / 2)
+                        rect x=(NAMES + column * COLUMN) y=(top + at * LANE + (LANE - height) / 2)
                             width=(many * COLUMN) height=(height)
                             fill=(colour) {}
                     }
                 }
                 @if !note.is_empty() {
-                    text x=(width - 12) y=(TOP + at * LANE + 12) fill="#111111" text-anchor="end" {
+                    text x=(width - 12) y=(top + at * LANE + 12) fill="#111111" text-anchor="end" {
                         (one_line(note, NOTE_MAX))
                     }
                 }
             }
             @for (x, witness) in &violations {
-                line x1=(x) x2=(x) y1=(TOP - 6) y2=(lowest) stroke="#c4420a" stroke-width="1.5" {
+                line x1=(x) x2=(x) y1=(top) y2=(lowest) stroke="#c4420a" stroke-width="1.5" {
                     title { (one_line(&witness.summary, 300)) }
                 }
             }

@@ -16,7 +16,7 @@ use crate::{
 };
 use squall_history::{Entry, EntryKind, Observation, Role, SimTime};
 use squall_linear::Lanes;
-use std::fmt::Write as _;
+use std::{collections::BTreeSet, fmt::Write as _};
 
 pub(super) const FORMAT: Format = Format {
     for_people: true,
@@ -42,7 +42,7 @@ pub(super) fn write(history: &[Entry], names: &NodeNames) -> String {
     for (label, lane, note) in labelled(states, history, (first, last), names) {
         lanes.lane(&label, &lane, &note);
     }
-    for (client, lane) in client_lanes(history, last, COLUMNS) {
+    for (client, lane) in client_lanes(history, last, COLUMNS, &BTreeSet::new()) {
         lanes.lane(&client.to_string(), &lane, "");
     }
     draw_bands(&mut lanes, history, (first, last), FAULTS_MAX, 60, names);

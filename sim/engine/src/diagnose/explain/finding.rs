@@ -98,6 +98,8 @@ pub enum Finding {
     },
     /// The step with which a node broke the rule, if the checker blames one.
     Guilty(GuiltyStep),
+    /// A picture of the nodes' replicated logs at the steps around the violation.
+    Logs(String),
     /// The last successful client operation in the checker's evidence for the violation.
     Response {
         /// The client that invoked the operation.
@@ -170,6 +172,7 @@ impl Finding {
             Finding::Plan { .. }
             | Finding::Violation { .. }
             | Finding::Guilty(_)
+            | Finding::Logs(_)
             | Finding::Cause(_)
             | Finding::Targets { .. }
             | Finding::Damage { .. } => false,
@@ -196,6 +199,7 @@ impl fmt::Display for Finding {
                 at,
                 summary,
             } => write!(f, "{} fails at {at}: {summary}", violation.checker),
+            Finding::Logs(picture) => write!(f, "\n{}", picture.trim_end()),
             Finding::Guilty(step) => write!(f, "\nGuilty step: {}.", step.lines.join(";\n")),
             Finding::Response {
                 client,

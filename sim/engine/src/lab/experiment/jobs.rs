@@ -78,8 +78,12 @@ pub(crate) struct FindFailureJob(Selection);
 impl FindFailureJob {
     fn find(self, plan: &Plan, systems: &Systems) -> Result<Option<(Failure, History)>, Error> {
         let checked = run_changed(plan, &Change::default(), systems)?;
-        let failure = self.0.choose(plan, &checked);
-        Ok(failure.map(|failure| (failure, checked.run.history)))
+        let Some(mut failure) = self.0.choose(plan, &checked) else {
+            return Ok(None);
+        };
+        let (witness, history) = (failure.target.find(&checked), checked.run.history);
+        failure.logs = witness.and_then(|witness| squall_report::logs_picture(&history, &witness));
+        Ok(Some((failure, history)))
     }
 }
 

@@ -7,27 +7,32 @@ use super::{
     SCRIPT, binaries,
     failure::{cause_entries, lost_operations, story},
     hash,
+    logs::{selected_time, storyboard},
     orders::orders,
     page, remark, svg,
 };
 use crate::{
     BinaryDetails, FailureSummary, RunReport,
-    chart::{named_chart, sorted_violations},
+    bystanders::bystanders,
+    chart::{Chart, named_chart, sorted_violations},
     failure::Violation,
     moment::node_table,
     names::NodeNames,
     new_lines::NewLines,
     plain::{flat, one_line, reveal_with},
     remarks::Basis,
+    replicas::{Samples, Storyboard, replay},
     result::RunResult,
     values::response,
     writers::replay_field,
 };
 use maud::{Html, html};
+use serde::Serialize;
 use squall_collections::Collect;
-use squall_history::{CompletedOp, Entry, OpEnd, SimTime, View, target_nodes};
+use squall_history::{ClientId, CompletedOp, Entry, OpEnd, SimTime, View, target_nodes};
 use squall_judge::{Verdict, Witness, row_of, rows};
 use squall_wire::{Destination, TraceEvent};
+use std::collections::BTreeSet;
 
 /// The maximum number of characters shown of a log line, or of one line of a violation's details.
 const DETAIL_MAX: usize = 600;
@@ -36,6 +41,43 @@ const DETAIL_MAX: usize = 600;
 const LOGS_BEFORE: usize = 25;
 /// The number of log lines shown after a violation.
 const LOGS_AFTER: usize = 5;
+
+/// What `page/page.js` reads.
+#[derive(Serialize)]
+struct Data {
+    #[serde(flatten)]
+    chart: Chart,
+    replicas: Samples,
+    /// The clients that share one lane, until the reader unfolds it.
+    bystanders: BTreeSet<ClientId>,
+}
+
+/// Returns the data of a run's page, and the moments of its logs that matter.
+fn data(report: &RunReport, history: &[Entry], names: &NodeNames) -> (Data, Option<Storyboard>) {
+    let (violations, logs) = (sorted_violations(report), replay(history));
+    let witnesses = Vec::from_iter(violations.iter().map(|(_, witness)| *witness));
+    let board = Storyboard::of(&logs, &witnesses);
+    let moments = Vec::from_iter(board.iter().flat_map(|it| &it.frames).map(|it| it.at));
+    let mut chart = named_chart(report, history, names);
+    let is_evidence = board.as_ref().is_some_and(|board| board.is_evidence);
+    if let (true, [first, .., last]) = (is_evidence, &moments[..]) {
+        // The timeline at a violation also shows the steps, unless that violation is far from them.
+        let margin = last.since(*first) / 10;
+        let steps = *first - margin..=*last + margin;
+        for (window, witness) in chart.windows.iter_mut().zip(&witnesses) {
+            if steps.contains(&witness.at) && witness.ops.is_empty() {
+                *window = (steps.start().0 / 1_000, steps.end().0 / 1_000);
+            }
+        }
+    }
+    let times = Vec::from_iter(witnesses.iter().map(|witness| witness.at));
+    let data = Data {
+        chart,
+        replicas: Samples::of(&logs, &moments, &times, names),
+        bystanders: bystanders(history, &violations),
+    };
+    (data, board)
+}
 
 /// Renders the client operations that `witness` lists as evidence of a violation.
 fn operations(history: &[Entry], witness: &Witness, names: &NodeNames) -> Html {
@@ -152,9 +194,9 @@ fn logs(trace: &[TraceEvent], at: SimTime, names: &NodeNames) -> Html {
     }
 }
 
-fn timeline(report: &RunReport, history: &[Entry], names: &NodeNames) -> Html {
+fn timeline(report: &RunReport, history: &[Entry], names: &NodeNames, data: &Data) -> Html {
     html! {
-        noscript { (svg::picture(report, history, names)) }
+        noscript { (svg::picture(report, history, names, None)) }
         div class="interactive" hidden {
             div class="controls" {
                 button type="button" data-do="in" { "Zoom in" }
@@ -164,6 +206,9 @@ fn timeline(report: &RunReport, history: &[Entry], names: &NodeNames) -> Html {
                 button type="button" data-do="all" { "Whole run" }
                 label {
                     "Filter " input id="filter" type="search" placeholder="a key, n2, c7, failed";
+                }
+                @if !data.bystanders.is_empty() {
+                    label { input id="unfold" type="checkbox"; " A lane for every client" }
                 }
             }
             p id="key" {}
@@ -178,6 +223,7 @@ fn timeline(report: &RunReport, history: &[Entry], names: &NodeNames) -> Html {
             p id="states" {}
             p id="chosen" aria-live="polite" {}
             ol id="led" hidden {}
+            @if !data.replicas.is_empty() { (selected_time()) }
         }
     }
 }
@@ -247,8 +293,12 @@ pub(in super::super) fn run_page_detailed(
         .collect();
     let hints = details.hints();
     let names = &hints.names;
-    let chart = named_chart(report, history, names);
-    let json = serde_json::to_string(&chart).expect("charts serialize to JSON");
+    let (data, board) = data(report, history, names);
+    let (evidence_board, context_board) = match &board {
+        Some(board) if board.is_evidence => (Some(board), None),
+        other => (None, other.as_ref()),
+    };
+    let json = serde_json::to_string(&data).expect("charts serialize to JSON");
     // Escape the data so that it cannot close its script element.
     let json = reveal_with(&json, r"\\u").replace('<', "\\u003c");
     let title =
@@ -298,7 +348,8 @@ pub(in super::super) fn run_page_detailed(
                 @if let Some(roles) = details.role_list() {
                     p class="note" { "Roles: " (roles) }
                 }
-                (timeline(report, history, names))
+                @if let Some(board) = evidence_board { (storyboard(board, names)) }
+                (timeline(report, history, names, &data))
             }
             @for (nth, (violation, position)) in violations.iter().enumerate() {
                 section {
@@ -317,6 +368,7 @@ pub(in super::super) fn run_page_detailed(
                     (logs(log_lines, SimTime(violation.at_ns), names))
                 }
             }
+            @if let Some(board) = context_board { section { (storyboard(board, names)) } }
             (binaries::stacks(details))
             (binaries::output(details, violated_at))
             (tables(!report.told.is_empty()))

@@ -5,7 +5,6 @@
   const {
     last,
     nodes,
-    progress,
     ops: rows,
     faults,
     impacts,
@@ -16,6 +15,8 @@
     events,
     messages: messageRows,
     names,
+    replicas,
+    bystanders,
   } = JSON.parse($("data").textContent);
   const nameOf = (host) => (Object.hasOwn(names, host) ? names[host] : host);
   const messages = messageRows.map(([from, to, at, arrived, cause, what]) => ({
@@ -77,13 +78,17 @@
   const LANE = 18,
     STATE = 30,
     STRIP = 16,
-    TOP = 22,
+    AXIS = 18,
+    TOP = document.querySelector(".moment") ? 34 : 22,
     OPS_MAX = 200,
     ARROWS_MAX = 200;
   const witnessOps = new Set(
     violations.flatMap(([, opIndexes]) => opIndexes.map((opIndex) => ops[opIndex])),
   );
   const view = { from: 0, to: last, at: 0, chosen: null, causes: new Set(), query: "" };
+  // The time under the pointer, while that is over the timeline.
+  let pointed = null;
+  const moments = [...document.querySelectorAll(".moment")];
 
   const clients = new Map();
   for (const op of ops) {
@@ -110,7 +115,20 @@
     })),
     ...[...clients]
       .sort(([a], [b]) => a - b)
-      .map(([id, clientOps]) => ({ name: "c" + id, clientOps })),
+      .map(([id, clientOps]) => ({
+        name: "c" + id,
+        clientOps,
+        isBystander: bystanders.includes(id),
+      })),
+    ...(bystanders.length
+      ? [
+          {
+            name: `${bystanders.length} uninvolved clients`,
+            clientOps: bystanders.flatMap((id) => clients.get(id)),
+            isShared: true,
+          },
+        ]
+      : []),
     ...packLanes(
       owners.sort((a, b) => a[2] - b[2]),
       ([what]) => what,
@@ -151,8 +169,10 @@
     );
   };
   const layOut = () => {
-    const folded = allLanes.filter(isEmpty);
-    lanes = allLanes.filter((lane) => !folded.includes(lane));
+    const isUnfolded = $("unfold")?.checked,
+      offered = allLanes.filter((lane) => !(isUnfolded ? lane.isShared : lane.isBystander));
+    const folded = offered.filter(isEmpty);
+    lanes = offered.filter((lane) => !folded.includes(lane));
     bottom = TOP;
     for (const [index, lane] of lanes.entries()) {
       Object.assign(lane, { shaded: index % 2 === 1, top: bottom });
@@ -257,7 +277,7 @@
   const line = (t, colour, width, lane) => {
     if (t < view.from || t > view.to) return;
     ctx.fillStyle = colour;
-    if (lane === undefined) ctx.fillRect(x(t) - width / 2, TOP - 4, width, bottom - TOP + 4);
+    if (lane === undefined) ctx.fillRect(x(t) - width / 2, AXIS, width, bottom - AXIS);
     else ctx.fillRect(x(t) - width / 2, lane.top + 3, width, lane.main - 6);
   };
 
@@ -270,7 +290,7 @@
     );
     for (let t = Math.ceil(view.from / step) * step; t <= view.to; t += step) {
       ctx.fillStyle = colours.line;
-      ctx.fillRect(x(t), TOP - 4, 1, bottom - TOP + 4);
+      ctx.fillRect(x(t), AXIS, 1, bottom - AXIS);
       ctx.fillStyle = colours.soft;
       if (x(t) < canvas.clientWidth - 50) ctx.fillText(+(t / 1e6).toFixed(6) + " s", x(t) + 3, 12);
     }
@@ -442,6 +462,12 @@
     drawMessages();
     lanes.forEach(drawLane);
     line(view.at, colours.text, 1);
+    let free = 0;
+    for (const { dataset } of moments) {
+      if (+dataset.at < view.from || +dataset.at > view.to) continue;
+      const left = Math.max(x(+dataset.at) - 6, free);
+      free = left + label(dataset.letter, left, AXIS + 7, 30, colours.page, colours.soft) + 1;
+    }
     for (const [at] of violations.filter(([at]) => at >= view.from && at <= view.to)) {
       line(at, colours.violation, 3);
       label(
@@ -511,15 +537,9 @@
     const state = ([id, changes]) => {
       const [, symbol, term] = changes.filter(([t]) => t <= view.at).pop() || [0, "x", null];
       const known = changes.filter(([t, , term]) => t <= view.at && term !== null).pop();
-      const [, applied, committed] = (progress[id] || []).filter(([t]) => t <= view.at).pop() || [];
-      const indexes =
-        symbol === "x" || applied === undefined
-          ? ""
-          : `, applied ${applied}, committed ${committed}`;
       return (
         `${nameOf("n" + id.replace(/^n/, ""))} ${LEGEND[STATES[symbol]]}` +
-        (known && symbol !== "x" ? ` in term ${term ?? known[2]}` : "") +
-        indexes
+        (known && symbol !== "x" ? ` in term ${term ?? known[2]}` : "")
       );
     };
     const open = ops.filter((op) => op.from <= view.at && op.to > view.at).length;
@@ -529,11 +549,112 @@
     ].join("; ");
   };
 
+  const element = (tag, properties, ...children) => {
+    const created = Object.assign(document.createElement(tag), properties);
+    created.append(...children);
+    return created;
+  };
+
+  // Returns the replicas of `log` at a time. Those of nodes that have not started are left out.
+  const replicasAt = (log, time) =>
+    Object.entries(log.nodes).flatMap(([id, samples]) => {
+      const sample = samples.findLast(([t]) => t <= time);
+      if (!sample) return [];
+      const [, shape, end, synced, committed, applied, status] = sample;
+      return [{ id, ...replicas.shapes[shape], end, synced, committed, applied, status }];
+    });
+
+  // Returns the indexes at which a replica's cells may differ from the previous ones.
+  const boundaries = ({ runs, compacted, end, synced, committed }) => [
+    ...[...runs.map(([start]) => start), (committed ?? 0) + 1, synced ?? 0].filter(
+      (index) => index > compacted && index < end,
+    ),
+    compacted,
+    end,
+  ];
+
+  // Returns the columns as [first, last]. A column ends wherever a row changes, and the earliest are
+  // merged if there are too many. Short logs get a column for each index.
+  const columnsOf = (rows) => {
+    const cuts = [...new Set([1, ...rows.flatMap(boundaries)])].filter(Boolean);
+    const end = Math.max(...cuts);
+    if (end - 1 <= replicas.columns) return Array.from({ length: end - 1 }, (_, i) => [i + 1, i + 1]);
+    cuts.sort((a, b) => a - b).splice(1, Math.max(cuts.length - 1 - replicas.columns, 0));
+    return cuts.slice(1).map((next, i) => [cuts[i], next - 1]);
+  };
+
+  const logCell = (row, [first, last]) => {
+    const td = (className, text) => element("td", { className }, text);
+    if (boundaries(row).some((index) => index > first && index <= last)) return td("entry", "…");
+    if (first < row.compacted) return td("entry committed", "S");
+    if (first >= row.end) return td("", "");
+    const [, term, text] = row.runs.findLast(([start]) => start <= first) ?? [0, null, "?"];
+    const cell = td(term === null ? "entry" : `entry t${term % 8}`, text);
+    cell.classList.toggle("committed", row.committed !== null && first <= row.committed);
+    cell.classList.toggle("unsynced", row.synced !== null && first >= row.synced);
+    return cell;
+  };
+
+  const logTable = (rows) => {
+    const columns = columnsOf(rows),
+      th = (scope, text) => element("th", { scope }, text);
+    const headings = [
+      columns.length ? "index" : "node",
+      ...columns.map(([first, last]) => (first === last ? `${first}` : `${first}-${last}`)),
+      "state",
+    ];
+    const status = ({ standing, committed, applied }) =>
+      standing +
+      (committed === null ? "" : `, commit ${committed}`) +
+      (applied === null || applied === committed ? "" : `, applied ${applied}`);
+    const line = (row) =>
+      element(
+        "tr",
+        { className: row.leads ? "leads" : "" },
+        th("row", nameOf("n" + row.id)),
+        ...columns.map((column) => logCell(row, column)),
+        element("td", {}, row.status || status(row)),
+      );
+    return element(
+      "table",
+      { className: "log" },
+      element("thead", {}, element("tr", {}, ...headings.map((text) => th("col", text)))),
+      element("tbody", {}, ...rows.map(line)),
+    );
+  };
+
+  const elections = replicas.logs
+    .flatMap((log) => log.elections.map(([at, node, term]) => ({ at, node, term, log })))
+    .sort((a, b) => a.at - b.at);
+
+  const showReplicas = () => {
+    if (!replicas.logs.length) return;
+    const time = pointed ?? view.at;
+    const figure = (log) => {
+      const won = elections.find((election) => election.at === time && election.log === log);
+      const caption =
+        `${log.name ? log.name + " at" : "At"} ${seconds(time)}` +
+        (won ? `: ${nameOf("n" + won.node)} is elected leader` : "") +
+        (won?.term ? ` of term ${won.term}` : "");
+      const table = logTable(replicasAt(log, time)),
+        frame = { className: "wide", tabIndex: 0, role: "group", ariaLabel: caption };
+      return element("figure", {}, element("figcaption", {}, caption), element("div", frame, table));
+    };
+    $("replicas").replaceChildren(...replicas.logs.map(figure));
+    const passed = elections.filter(({ at }) => at <= time).length;
+    $("replicas-note").textContent =
+      `After ${passed} of ${elections.length} elections. Point at the timeline for another time.` +
+      (replicas.interval
+        ? ` Between elections and steps, indexes may be ${formatDuration(0, replicas.interval)} old.`
+        : "");
+  };
+
   const render = () => {
     draw();
     showEvents();
     showOps();
     showStates();
+    showReplicas();
   };
 
   let isFramePending = false;
@@ -595,7 +716,23 @@
 
   const middle = () => (view.from + view.to) / 2,
     width = () => view.to - view.from;
+  // Selects a time, and moves the timeline if it does not show it.
+  const goTo = (time) => {
+    if (time === undefined) return;
+    view.at = time;
+    $("slider").value = (time / last) * 1000;
+    if (time < view.from || time > view.to) setView(time - width() / 2, time + width() / 2);
+    refresh();
+  };
+  for (const button of moments)
+    button.addEventListener("click", () => {
+      goTo(+button.dataset.at);
+      canvas.scrollIntoView({ block: "nearest" });
+    });
+  $("unfold")?.addEventListener("change", refresh);
   const buttons = {
+    previousElection: () => goTo(elections.findLast(({ at }) => at < view.at)?.at),
+    nextElection: () => goTo(elections.find(({ at }) => at > view.at)?.at),
     in: () => zoom(0.5, middle()),
     out: () => zoom(2, middle()),
     all: () => setView(0, last),
@@ -641,11 +778,23 @@
     canvas.setPointerCapture(event.pointerId);
   });
   canvas.addEventListener("pointermove", (event) => {
-    if (!drag) return;
+    if (!drag) {
+      const isOnAxis = event.offsetX >= labelWidth();
+      pointed = isOnAxis ? Math.min(timeAt(event.offsetX), last) : null;
+      // Over the nodes, the logs stay in sight however tall the timeline is.
+      const nodesEnd = Math.max(...lanes.map((lane) => (lane.changes ? lane.top + lane.height : 0)));
+      $("replicas")?.classList.toggle("pinned", isOnAxis && event.offsetY < nodesEnd);
+      return showReplicas();
+    }
     const shift =
       ((drag.x - event.offsetX) / (canvas.clientWidth - labelWidth())) * (drag.to - drag.from);
     drag.moved ||= Math.abs(drag.x - event.offsetX) > 3;
     if (drag.moved) setView(drag.from + shift, drag.to + shift);
+  });
+  canvas.addEventListener("pointerleave", () => {
+    pointed = null;
+    $("replicas")?.classList.remove("pinned");
+    showReplicas();
   });
   canvas.addEventListener("pointerup", (event) => {
     const click = drag && !drag.moved;
@@ -720,6 +869,10 @@
   // The first button belongs to the main violation.
   const first = document.querySelector(".jump");
   if (first) jump(first.dataset.at);
+  else goTo(elections.at(-1)?.at);
+  // If the logs lead the page, it opens at the step that they blame.
+  const guilty = document.querySelector("main > :first-child .guilty .moment");
+  if (guilty) goTo(+guilty.dataset.at);
   applyTheme();
   // A hidden or headless page may never get an animation frame.
   render();

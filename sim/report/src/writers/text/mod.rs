@@ -14,7 +14,7 @@ use crate::{
     binaries::executable_lines,
     chart::{by_time, sorted_violations},
     coverage::failing_operations,
-    picture::picture,
+    picture::{named_logs_picture, picture},
     plain::{count, flat, printable},
     remarks::Basis,
     result::{RunResult, claims::WARNINGS},
@@ -251,6 +251,9 @@ pub(super) fn run_detailed(
     // Several checkers often report the same operations.
     let mut printed = BTreeSet::new();
     pictures.retain(|picture| printed.insert(picture.clone()));
+    if let Some(logs) = named_logs_picture(r, history, &names) {
+        write!(out, "\n{logs}").expect(infallible);
+    }
     for picture in pictures {
         writeln!(out, "\n{picture}").expect(infallible);
     }
