@@ -334,6 +334,11 @@ bugs! {
     /// A member takes a live connection as proof that its peer is only slow, so one lost message,
     /// such as the response to a snapshot, blocks its call for many election timeouts.
     LostMessageStalls = "lost-message-stalls",
+    /// A leader that accepts no connections keeps leading, so no other member can forward requests.
+    UnreachableLeaderStays = "unreachable-leader-stays",
+    /// The leaders of two Raft groups keep leading although the link between them is cut, so shards
+    /// cannot move and the keys of expired leases remain.
+    SplitLeadersStay = "split-leaders-stay",
 }
 
 impl From<Bug> for squall_env::Bug {

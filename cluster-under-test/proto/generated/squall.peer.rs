@@ -173,6 +173,14 @@ pub struct MembersReply {
     #[prost(uint64, repeated, tag = "5")]
     pub replicated: ::prost::alloc::vec::Vec<u64>,
 }
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct HandOverRequest {
+    /// The id of the new leader.
+    #[prost(uint64, tag = "1")]
+    pub to: u64,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct HandOverReply {}
 pub mod peer_client {
     use squall_rpc::{Channel, stubs};
     /// A non-leader rejects requests that need the leader, so nothing is forwarded twice.
@@ -240,6 +248,17 @@ pub mod peer_client {
                 request.into_request(),
             )
         }
+        /// Makes a member the leader. Only the leader and that member accept this.
+        pub fn hand_over(
+            &mut self,
+            request: impl tonic::IntoRequest<super::HandOverRequest>,
+        ) -> stubs::UnaryFuture<'_, super::HandOverReply> {
+            stubs::unary(
+                &mut self.0,
+                "/squall.peer.Peer/HandOver",
+                request.into_request(),
+            )
+        }
     }
 }
 pub mod peer_server {
@@ -275,6 +294,11 @@ pub mod peer_server {
             &self,
             request: Request<super::MembersRequest>,
         ) -> Result<Response<super::MembersReply>, Status>;
+        /// Makes a member the leader. Only the leader and that member accept this.
+        async fn hand_over(
+            &self,
+            request: Request<super::HandOverRequest>,
+        ) -> Result<Response<super::HandOverReply>, Status>;
     }
     /// Returns the service's methods, for routing requests to them.
     pub fn methods(service: impl Peer) -> Methods {
@@ -289,6 +313,7 @@ pub mod peer_server {
             |s, r| s.change_members(r),
         );
         all.unary("/squall.peer.Peer/Members", &service, |s, r| s.members(r));
+        all.unary("/squall.peer.Peer/HandOver", &service, |s, r| s.hand_over(r));
         all
     }
 }

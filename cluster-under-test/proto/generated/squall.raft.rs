@@ -87,6 +87,10 @@ pub struct AppendReply {
     /// an append.
     #[prost(bool, tag = "5")]
     pub disk_full: bool,
+    /// True if the peer cannot connect to this leader, but could be elected. Set only in the reply to
+    /// a heartbeat.
+    #[prost(bool, tag = "6")]
+    pub wants_leadership: bool,
 }
 /// Nested message and enum types in `AppendReply`.
 pub mod append_reply {

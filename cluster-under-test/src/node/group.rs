@@ -156,6 +156,7 @@ impl<E: Env> Group<E> {
             leader_contact: LeaderContact::default(),
             channels: resources.channels.clone(),
             forwarders: Mutex::default(),
+            handover: Default::default(),
         });
         Ok(Group {
             replica,
@@ -173,6 +174,7 @@ impl<E: Env> Group<E> {
             replica.machine.clone(),
             replica.leader_contact.clone(),
             replica.votes.clone(),
+            replica.handover.bid.clone(),
         )
     }
 

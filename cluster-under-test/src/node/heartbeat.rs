@@ -4,18 +4,24 @@
 //! followers have just acknowledged entries.
 
 use super::check_quorum::CheckQuorum;
-use crate::{bug::Bug, raft::stored_by_majority, service::Replica};
+use crate::{
+    bug::Bug,
+    raft::stored_by_majority,
+    service::{Handovers, Replica},
+};
 use squall_env::Env;
 use std::time::Duration;
 
 /// Sends heartbeats for the groups that this node leads, until Raft stops. In the other groups,
-/// suspends elections while votes are pending.
+/// suspends elections while votes are pending. Also starts the hand-overs that the groups need.
 pub(super) async fn send_heartbeats<E: Env>(replicas: Vec<Replica<E>>, interval: Duration) {
     let mut checks: Vec<Option<CheckQuorum<E>>> = replicas.iter().map(|_| None).collect();
+    let mut handovers: Vec<Handovers<E>> = replicas.iter().map(|_| Handovers::new()).collect();
     loop {
         E::sleep(interval).await;
-        for (replica, check) in replicas.iter().zip(&mut checks) {
+        for ((replica, check), handovers) in replicas.iter().zip(&mut checks).zip(&mut handovers) {
             let term = replica.leader_term();
+            handovers.check(replica, term, &replicas[0]);
             if check.as_ref().map(CheckQuorum::term) != term {
                 *check = term.map(CheckQuorum::new);
             }

@@ -7,7 +7,7 @@
 //!   group 3 ──┘ ←──────── [reply 8, reply 7, ...] ─────── └── group 3
 //! ```
 
-use super::activity::Activity;
+use super::{activity::Activity, bids::ReceivedBids};
 use crate::{
     member::{ByGroup, with_deadline},
     multiplexer::{Multiplexer, RequestStream, Silence},
@@ -18,6 +18,7 @@ use squall_env::Env;
 use squall_rpc::Channel;
 use std::{
     future::{poll_fn, ready},
+    net::SocketAddr,
     pin::Pin,
     task::Poll,
     time::Duration,
@@ -43,6 +44,8 @@ pub(super) trait PeerStatus {
     fn is_disk_full(&self) -> bool;
     /// Returns the member's work on entries and snapshots.
     fn activity(&self) -> &Activity;
+    /// Returns whether the member asks the leader of `term` for the leadership.
+    fn wants_leadership(&self, term: u64) -> bool;
 }
 
 /// The maximum number of heartbeats and status probes from one peer that are handled concurrently.
@@ -56,11 +59,20 @@ pub(super) struct BeatClient<E: Env> {
     yields: usize,
     /// The time that the peer may take to accept the stream.
     open_timeout: Duration,
+    addr: SocketAddr,
+    bids: ReceivedBids,
 }
 
 impl<E: Env> BeatClient<E> {
-    pub(super) fn new(channel: Channel<E>, groups: u64, open_timeout: Duration) -> Self {
+    pub(super) fn new(
+        channel: Channel<E>,
+        groups: u64,
+        open_timeout: Duration,
+        bids: ReceivedBids,
+    ) -> Self {
         BeatClient {
+            addr: channel.addr(),
+            bids,
             client: RaftClient::new(channel),
             multiplexer: Multiplexer::default(),
             yields: batch_yields(groups),
@@ -75,12 +87,17 @@ impl<E: Env> BeatClient<E> {
         group: u64,
         append: pb::AppendRequest,
     ) -> Result<pb::AppendReply, Status> {
-        self.call(pb::Beat {
+        let term = term_of(&append);
+        let beat = pb::Beat {
             group,
             append: Some(append),
             ..Default::default()
-        })
-        .await
+        };
+        let reply = self.call(beat).await?;
+        if reply.wants_leadership {
+            self.bids.record(group, term, self.addr);
+        }
+        Ok(reply)
     }
 
     /// Returns whether the peer has disk space for the log of `group`. The caller must apply a
@@ -128,6 +145,10 @@ impl<E: Env> BeatClient<E> {
             })
             .await
     }
+}
+
+fn term_of(append: &pb::AppendRequest) -> u64 {
+    append.vote.map_or(0, |vote| vote.term)
 }
 
 /// Opens a `Beat` stream to the peer. Until the stream ends, sends heartbeats and status probes
@@ -178,11 +199,14 @@ pub(super) fn serve_beats<S: raft_server::Raft + PeerStatus>(
         async move {
             let group = groups.get(beat.group)?;
             let reply = match beat.append {
-                Some(append) => group
-                    .append_once(Request::new(append))
-                    .await
-                    .ok()?
-                    .into_inner(),
+                Some(append) => {
+                    let wants_leadership = group.wants_leadership(term_of(&append));
+                    let reply = group.append_once(Request::new(append)).await.ok()?;
+                    pb::AppendReply {
+                        wants_leadership,
+                        ..reply.into_inner()
+                    }
+                }
                 None => {
                     let outcome = if group.vote_term() <= beat.term {
                         Outcome::Success

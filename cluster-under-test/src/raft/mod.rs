@@ -4,6 +4,7 @@ mod activity;
 mod announced_commit;
 mod applied_state;
 mod beats;
+mod bids;
 pub(crate) mod convert;
 mod effective_membership;
 mod handle;
@@ -34,6 +35,7 @@ mod types;
 mod watch;
 
 pub(crate) use announced_commit::AnnouncedCommit;
+pub(crate) use bids::OwnBid;
 pub(crate) use convert::append_from_pb;
 pub(crate) use effective_membership::MembershipReporter;
 pub(crate) use handle::Raft;

@@ -7,6 +7,7 @@
 use super::{
     announced_commit::AnnouncedCommit,
     beats::BeatClient,
+    bids::ReceivedBids,
     convert::{
         SnapshotMeta, Vote, append_reply_from_pb, log_id_to_pb, meta_to_pb, transfer_reply_from_pb,
         transfer_to_pb, vote_from_pb, vote_reply_from_pb, vote_request_to_pb, vote_to_pb,
@@ -73,6 +74,7 @@ pub(crate) struct Connections<E: Env> {
     duplicate_channels: Mutex<BTreeMap<SocketAddr, Channel<E>>>,
     /// The stream that carries the heartbeats of all groups to each peer.
     beats: Mutex<BTreeMap<SocketAddr, Arc<BeatClient<E>>>>,
+    bids: ReceivedBids,
     acknowledgements: planted::Acknowledgements,
     grants: planted::Acknowledgements,
     groups: u64,
@@ -94,6 +96,7 @@ impl<E: Env> Connections<E> {
             channels: Mutex::default(),
             duplicate_channels: Mutex::default(),
             beats: Mutex::default(),
+            bids: ReceivedBids::default(),
             acknowledgements: Default::default(),
             grants: Default::default(),
             groups,
@@ -110,6 +113,7 @@ impl<E: Env> Connections<E> {
                     self.channel(addr, false),
                     self.groups,
                     self.round_trip,
+                    self.bids.clone(),
                 ))
             })
             .clone()
@@ -136,6 +140,12 @@ impl<E: Env> Connections<E> {
     /// apply a deadline.
     pub(crate) async fn has_space(&self, addr: SocketAddr, group: u64) -> Result<bool, Status> {
         self.beats(addr).has_space(group).await
+    }
+
+    /// Returns the address of a follower that has asked this leader of `term` for the leadership of
+    /// `group` since the last call.
+    pub(crate) fn take_bid(&self, group: u64, term: u64) -> Option<SocketAddr> {
+        self.bids.take(group, term)
     }
 
     fn channel(&self, addr: SocketAddr, no_deadline: bool) -> Channel<E> {

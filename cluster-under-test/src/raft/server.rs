@@ -1,7 +1,7 @@
 //! The gRPC service that handles Raft RPCs from peers.
 
 use super::{
-    LogReader, LogSpace, StateMachine,
+    LogReader, LogSpace, OwnBid, StateMachine,
     activity::Activity,
     beats::{BeatReplyStream, PeerStatus, serve_beats},
     convert::{
@@ -49,6 +49,11 @@ impl LeaderContact {
         *self.0.lock().expect("mutex poisoned") = Some(E::now());
     }
 
+    /// Returns whether there has been a contact after `time`.
+    pub(crate) fn is_after(&self, time: LocalInstant) -> bool {
+        *self.0.lock().expect("mutex poisoned") > Some(time)
+    }
+
     /// Returns whether the last contact was less than `time` ago.
     pub(crate) fn within<E: Env>(&self, time: Duration) -> bool {
         self.0
@@ -66,6 +71,7 @@ pub(crate) struct RaftService<E: Env> {
     machine: StateMachine<E>,
     leader_contact: LeaderContact,
     votes: PendingVotes,
+    bid: OwnBid,
     activity: Activity,
 }
 
@@ -81,6 +87,10 @@ impl<E: Env> PeerStatus for RaftService<E> {
     fn activity(&self) -> &Activity {
         &self.activity
     }
+
+    fn wants_leadership(&self, term: u64) -> bool {
+        self.bid.is_open::<E>(term)
+    }
 }
 
 impl<E: Env> Clone for RaftService<E> {
@@ -92,6 +102,7 @@ impl<E: Env> Clone for RaftService<E> {
             machine: self.machine.clone(),
             leader_contact: self.leader_contact.clone(),
             votes: self.votes.clone(),
+            bid: self.bid.clone(),
             activity: self.activity.clone(),
         }
     }
@@ -105,6 +116,7 @@ impl<E: Env> RaftService<E> {
         machine: StateMachine<E>,
         leader_contact: LeaderContact,
         votes: PendingVotes,
+        bid: OwnBid,
     ) -> Self {
         RaftService {
             raft,
@@ -113,6 +125,7 @@ impl<E: Env> RaftService<E> {
             machine,
             leader_contact,
             votes,
+            bid,
             activity: Activity::default(),
         }
     }

@@ -21,6 +21,10 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// transferred.
 const STABLE_CHECKS: usize = 6;
 
+/// The time for which a member keeps its groups after it took one over from a leader that another
+/// member could not reach. Balancing would probably undo that.
+const PAUSE_AFTER_TAKEOVER: Duration = Duration::from_secs(60);
+
 /// The id of a Raft group's leader, and the number of slots that the group owns.
 type GroupLoad = (u64, usize);
 
@@ -63,7 +67,9 @@ impl<E: Env> Shards<E> {
                 0
             };
             seen = now;
-            if stable < STABLE_CHECKS {
+            let mut groups = self.groups().iter();
+            if stable < STABLE_CHECKS || groups.any(|it| it.took_over_within(PAUSE_AFTER_TAKEOVER))
+            {
                 continue;
             }
             let Some((group, to)) = seen

@@ -5,8 +5,9 @@ use crate::{
     bug::Bug,
     member::{ByGroup, by_group},
     pb::peer::{
-        Answer, ChangeMembersReply, ChangeMembersRequest, LeaseLeftReply, LeaseLeftRequest,
-        LeaseRenewReply, LeaseRenewRequest, MembersReply, MembersRequest, Question, peer_server,
+        Answer, ChangeMembersReply, ChangeMembersRequest, HandOverReply, HandOverRequest,
+        LeaseLeftReply, LeaseLeftRequest, LeaseRenewReply, LeaseRenewRequest, MembersReply,
+        MembersRequest, Question, peer_server,
     },
 };
 use futures_util::Stream;
@@ -81,6 +82,14 @@ impl<E: Env> peer_server::Peer for PeerService<E> {
         ))
     }
 
+    async fn hand_over(
+        &self,
+        request: Request<HandOverRequest>,
+    ) -> Result<Response<HandOverReply>, Status> {
+        self.replica.hand_over(request.into_inner().to).await?;
+        Ok(Response::new(HandOverReply {}))
+    }
+
     async fn members(
         &self,
         request: Request<MembersRequest>,
@@ -117,5 +126,6 @@ impl<E: Env> peer_server::Peer for ByGroup<PeerService<E>> {
         lease_left(LeaseLeftRequest) -> LeaseLeftReply;
         change_members(ChangeMembersRequest) -> ChangeMembersReply;
         members(MembersRequest) -> MembersReply;
+        hand_over(HandOverRequest) -> HandOverReply;
     }
 }

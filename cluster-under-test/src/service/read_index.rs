@@ -137,7 +137,11 @@ impl<E: Env> Replica<E> {
     /// Returns whether the voter `member` responds in time and reports that it has disk space for
     /// its log.
     pub(crate) async fn has_space(&self, member: u64) -> bool {
-        let Some((_, addr)) = self.voters().1.into_iter().find(|(id, _)| *id == member) else {
+        let Some((_, addr)) = self
+            .other_voters()
+            .into_iter()
+            .find(|(id, _)| *id == member)
+        else {
             return false;
         };
         matches!(
@@ -244,8 +248,13 @@ impl<E: Env> Replica<E> {
         )
     }
 
+    /// Returns the ids and addresses of the other voters.
+    pub(super) fn other_voters(&self) -> Vec<(u64, SocketAddr)> {
+        self.voters().1
+    }
+
     /// Returns the current leader, as far as this node knows.
-    fn leader_hint(&self) -> Option<LeaderHint> {
+    pub(super) fn leader_hint(&self) -> Option<LeaderHint> {
         let id = self.leader()?;
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();

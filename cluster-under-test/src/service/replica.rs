@@ -16,15 +16,15 @@ use crate::{
         peer::{self, peer_client::PeerClient},
     },
     raft::{
-        AnnouncedCommit, Command, Connections, LeaderContact, LogReader, LogSpace, PendingVotes,
-        Raft, StateMachine, Types,
+        AnnouncedCommit, Command, Connections, LeaderContact, LogReader, LogSpace, OwnBid,
+        PendingVotes, Raft, StateMachine, Types,
     },
 };
 use bytes::Bytes;
 use openraft::errors::{ClientWriteError, ForwardToLeader, RaftError};
 use openraft_rt::WatchReceiver as _;
 use prost::Message;
-use squall_env::{Env, timeout, timeout_at};
+use squall_env::{Env, LocalInstant, timeout, timeout_at};
 use squall_rpc::{
     Channel, Pacing,
     outcome::{Certainty, classify},
@@ -81,6 +81,18 @@ pub(crate) struct ReplicaInner<E: Env> {
     pub(crate) channels: Channels<E>,
     /// The forwarded requests in flight, by the leader's address.
     pub(crate) forwarders: Mutex<BTreeMap<SocketAddr, Forwarder>>,
+    pub(crate) handover: HandoverState,
+}
+
+/// The facts from which a member decides to replace a leader that it cannot use
+/// ([`super::handover`]).
+#[derive(Default)]
+pub(crate) struct HandoverState {
+    /// The time at which a request first could not be sent to the leader, until that is examined.
+    pub(super) unsent_at: Mutex<Option<LocalInstant>>,
+    /// The last time that this member took the leadership because another could not use the leader.
+    pub(super) taken_at: Mutex<Option<LocalInstant>>,
+    pub(crate) bid: OwnBid,
 }
 
 /// One node's handle to a Raft group and its state. Clones share the same state.
@@ -254,7 +266,10 @@ impl<E: Env> Replica<E> {
                     Err(status) => status,
                 },
             };
-            if !is_wrong_leader(&reason) {
+            if was_never_sent(&reason) {
+                let mut unsent_at = self.handover.unsent_at.lock().expect("mutex poisoned");
+                unsent_at.get_or_insert_with(E::now);
+            } else if !is_wrong_leader(&reason) {
                 return Err(reason);
             }
             // A node that was never added will not get a leader, so let its clients try another
@@ -453,14 +468,15 @@ fn unknown_outcome(status: &Status) -> Status {
     }
 }
 
-/// Returns whether a forwarded request was never sent, or was rejected by a non-leader.
+fn was_never_sent(status: &Status) -> bool {
+    std::error::Error::source(status).is_some_and(|s| s.is::<squall_rpc::NeverSent>())
+}
+
+/// Returns whether a forwarded request was rejected by a non-leader.
 fn is_wrong_leader(status: &Status) -> bool {
-    let never_sent =
-        std::error::Error::source(status).is_some_and(|s| s.is::<squall_rpc::NeverSent>());
-    never_sent
-        || [not_leader(), no_leader()]
-            .iter()
-            .any(|s| s.code() == status.code() && s.message() == status.message())
+    [not_leader(), no_leader()]
+        .iter()
+        .any(|s| s.code() == status.code() && s.message() == status.message())
 }
 
 pub(crate) fn leader_hint<E: Env>(to: &ForwardToLeader<Types<E>>) -> Option<LeaderHint> {

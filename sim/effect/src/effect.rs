@@ -272,14 +272,12 @@ impl Effect {
     /// Returns whether a degradation starts or ends. While one is active, no quorum counts as healthy.
     pub fn degradation(&self) -> Option<Degradation> {
         match self {
-            Effect::DegradeLink { .. }
-            | Effect::Refuse { .. }
-            | Effect::DegradeDisk { .. }
-            | Effect::Arm { .. } => Some(Degradation::Starts),
-            Effect::RestoreLink { .. }
-            | Effect::Accept { .. }
-            | Effect::RestoreDisk { .. }
-            | Effect::Disarm { .. } => Some(Degradation::Ends),
+            Effect::DegradeLink { .. } | Effect::DegradeDisk { .. } | Effect::Arm { .. } => {
+                Some(Degradation::Starts)
+            }
+            Effect::RestoreLink { .. } | Effect::RestoreDisk { .. } | Effect::Disarm { .. } => {
+                Some(Degradation::Ends)
+            }
             Effect::Http2 { change, .. } => match change {
                 Http2Change::Limit { .. } | Http2Change::StopReading => Some(Degradation::Starts),
                 Http2Change::Unlimit { .. } | Http2Change::ReadOn => Some(Degradation::Ends),
@@ -289,6 +287,8 @@ impl Effect {
             // the membership.
             Effect::Cut(_)
             | Effect::Heal(_)
+            | Effect::Refuse { .. }
+            | Effect::Accept { .. }
             | Effect::Clock { .. }
             | Effect::Pause { .. }
             | Effect::Resume { .. }

@@ -8,7 +8,7 @@ use crate::raft_message::RaftMessage;
 use crate::resend::{Comparison, ResendRecord};
 use crate::state_difference::StateDifference;
 use crate::{
-    Incident, NodeId, OpId, Party, SimTime, Stall, StepCheck, assertions::AssertionSummary,
+    ClientId, Incident, NodeId, OpId, Party, SimTime, Stall, StepCheck, assertions::AssertionSummary,
     execution::ExecutionRecord, identity::Identity,
 };
 use serde::{Deserialize, Serialize};
@@ -116,6 +116,11 @@ pub enum Notice {
         /// The reason, and the next step.
         reason: String,
     },
+    /// A client is down throughout the period with a connected quorum that has just begun.
+    ClientAbsent {
+        /// The client.
+        client: ClientId,
+    },
     /// The first difference between replicas that the run could name.
     Diverged(Box<StateDifference>),
     /// A node has sent a message that its observations so far do not justify.
@@ -167,6 +172,7 @@ impl Notice {
             | Notice::Unchecked { .. } => None,
             Notice::Sent { node, .. } => Some(Party::Node(*node)),
             Notice::Diverged(difference) => Some(Party::Node(difference.later.node)),
+            Notice::ClientAbsent { client } => Some(Party::Client(*client)),
             Notice::Execution(record) => Some(Party::Client(record.client)),
         }
     }
@@ -217,6 +223,7 @@ impl fmt::Display for Notice {
             }
             Notice::Unfinished { step } => write!(f, "has not performed the step {step}"),
             Notice::Step(check) => check.fmt(f),
+            Notice::ClientAbsent { .. } => f.write_str("is down"),
             Notice::Unchecked { checker, reason } => {
                 write!(f, "does not test `{checker}`: {reason}")
             }

@@ -60,6 +60,7 @@ mod never;
 mod no_panic;
 mod no_workload;
 mod prompt;
+mod quorum;
 mod quorum_writes;
 mod readiness;
 mod registry;
@@ -96,7 +97,11 @@ pub use named_model::check_with_model;
 pub use never::{LEADER_UNSEEN, MISSED_PREFIX, NEVER};
 pub use no_panic::{NO_PANIC, finding_of, findings, program_findings, row_of, rows, rule_of};
 pub use no_workload::{CHECK_PASSED, NO_WORKLOAD, TEST_EMPTY, TEST_PASSED};
-pub use quorum_writes::{QUICK_ERROR, QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
+pub use quorum::{
+    Demand, Excuse, Outage, QUICK_ERROR, QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE,
+    QUORUM_INTERVAL, QuorumPeriod, Quorums,
+};
+pub use quorum_writes::find_write_outage;
 pub use readiness::{NEVER_READY, NEVER_RESPONDED, NOT_PROBED, NOT_REJOINED};
 pub use registry::{
     GENERIC_CHECKERS, PRECONDITION, all_checkers, check_all, check_each, violations_so_far,

@@ -413,7 +413,9 @@ impl FailureSummary {
             }
             Some("no-panic") => DumpReason::Crash,
             Some("harness") => DumpReason::Aborted,
-            Some("liveness" | "available" | "quorum-writes" | "unknown") => DumpReason::Stuck,
+            Some("liveness" | "available" | "quorum-writes" | "quorum-progress" | "unknown") => {
+                DumpReason::Stuck
+            }
             _ => return vec![],
         };
         self.stacks

@@ -94,7 +94,10 @@ fn as_state(notice: &Notice) -> Option<EntryKind> {
         }
         Notice::Loss { step, .. } if step.is_conclusion() => return None,
         Notice::Errors(level) if level.is_control => return None,
-        Notice::Compared(_) | Notice::Cured { .. } | Notice::Unchecked { .. } => return None,
+        Notice::Compared(_)
+        | Notice::Cured { .. }
+        | Notice::Unchecked { .. }
+        | Notice::ClientAbsent { .. } => return None,
         Notice::TooSlow { .. } => return None,
         // These repeat or annotate other entries, and reading the output does not change a run.
         Notice::Exit { .. } | Notice::Execution(_) | Notice::Logs(_) => return None,

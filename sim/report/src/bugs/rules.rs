@@ -30,7 +30,14 @@ const STATE_CHECKERS: [&str; 3] = [RAFT, "replicas-equal", "shards"];
 
 /// Returns whether a violation of `checker` means that the service did not serve, or was too slow.
 pub(super) fn is_outage(checker: &str) -> bool {
-    ["available", "liveness", "prompt", "quorum-writes"].contains(&checker)
+    [
+        "available",
+        "liveness",
+        "prompt",
+        "quorum-writes",
+        "quorum-progress",
+    ]
+    .contains(&checker)
 }
 
 impl Place {

@@ -1,7 +1,8 @@
 //! Finds the periods in which a quorum is connected, healthy and undisturbed, and records them for
 //! the `quorum-writes` checker.
 //!
-//! Nodes outside the quorum may be dead, paused, partitioned or out of space. There is no such
+//! Nodes outside the quorum may be dead, paused, partitioned or out of space, or refuse connections.
+//! Shards may move. There is no such
 //! period while something is merely degraded, such as a lossy link: a majority-based protocol may
 //! keep a slow leader. A limited bandwidth or a slow disk is healthy if it can carry the load, but the
 //! quorum then gets the time to send all data to a member that has none.
@@ -20,10 +21,10 @@ use crate::{
 };
 use exemptions::{Exemption, Exemptions};
 use squall_effect::{
-    ClockChange, Degradation, DiskChange, Effect, LinkChange, Party, budget::Voters,
+    Admin, ClockChange, Degradation, DiskChange, Effect, LinkChange, Party, budget::Voters,
 };
 use squall_history::{ClientId, EffectResult, EntryKind, FaultRef, Link, NodeId, Notice, SimTime};
-use squall_judge::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
+use squall_judge::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE, QUORUM_INTERVAL};
 use squall_scenario::{Capacity, RoleTolerance};
 use std::{
     collections::BTreeSet,
@@ -34,9 +35,6 @@ use std::{
     },
     time::Duration,
 };
-
-/// The interval at which the cluster is inspected.
-const INTERVAL: Duration = Duration::from_millis(250);
 
 /// The faults that are currently active. A vector may hold the same item several times, because
 /// faults can overlap.
@@ -51,6 +49,7 @@ struct ActiveFaults {
     /// needed because a pause does not carry over to a restarted process.
     paused: Vec<(Party, Option<u32>)>,
     full: Vec<NodeId>,
+    refusing: Vec<NodeId>,
     drifting: BTreeSet<Party>,
     /// The bandwidth limits, in bytes per second.
     limits: Vec<u64>,
@@ -131,6 +130,13 @@ impl QuorumMonitor {
     ) {
         if result == Some(EffectResult::Spared)
             || matches!(effect, Effect::Load { .. } | Effect::RestoreLoad { .. })
+            || matches!(
+                effect,
+                Effect::Admin {
+                    ask: Admin::MoveShard { .. },
+                    ..
+                }
+            )
         {
             return;
         }
@@ -145,6 +151,8 @@ impl QuorumMonitor {
             Effect::Heal(links) => links
                 .iter()
                 .for_each(|link| remove_one(&mut faults.cuts, link)),
+            Effect::Refuse { node } => faults.refusing.push(*node),
+            Effect::Accept { node } => remove_one(&mut faults.refusing, node),
             Effect::Pause { party } if result == Some(EffectResult::Started) => {
                 faults.paused.push(process(party))
             }
@@ -239,7 +247,7 @@ impl QuorumMonitor {
         loop {
             let step = age
                 .filter(|age| *age < limit)
-                .map_or(INTERVAL, |age| INTERVAL.min(limit - age));
+                .map_or(QUORUM_INTERVAL, |age| QUORUM_INTERVAL.min(limit - age));
             context.sleep(step).await;
             let capacity = self.capacity(context);
             let is_congested =
@@ -268,6 +276,7 @@ impl QuorumMonitor {
                         .quorum
                         .iter()
                         .for_each(|node| record(QUORUM_CONNECTED, Some(*node)));
+                    note_absent_clients(context);
                     limit = within;
                     if capacity.is_limited() {
                         let catch_up = load.catch_up_time(context, capacity);
@@ -361,6 +370,7 @@ impl QuorumMonitor {
             let party = Party::Node(*node);
             let runs = context.machine.is_running(context.host(party)) && !is_paused(party);
             runs && !faults.full.contains(node)
+                && !faults.refusing.contains(node)
                 && !damage.was_damaged(*node)
                 && clients().all(|client| connected(client, party))
         };
@@ -412,6 +422,17 @@ impl QuorumMonitor {
     }
 }
 
+/// Records each client that is down, and so no longer keeps anything that it held.
+fn note_absent_clients(context: &RunContext) {
+    let (plan, machine) = (&context.plan, &context.machine);
+    let clients = (1..=plan.clients()).filter(|id| !plan.command_clients().contains(id));
+    for client in clients.map(ClientId) {
+        if !machine.is_running(machine.client_host(client.0)) {
+            context.record(Notice::ClientAbsent { client }.into());
+        }
+    }
+}
+
 /// Returns the exemption that `effect` can cause, unless that is a degradation.
 fn exemption_of(effect: &Effect) -> Option<Exemption> {
     match effect {
@@ -431,6 +452,7 @@ fn exemption_of(effect: &Effect) -> Option<Exemption> {
             ..
         } => Some(Exemption::Overloaded),
         Effect::Cut(_)
+        | Effect::Refuse { .. }
         | Effect::Pause { .. }
         | Effect::Kill { .. }
         | Effect::Stop { .. }

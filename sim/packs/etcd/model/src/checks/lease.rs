@@ -655,33 +655,60 @@ fn check_lifetime(
     witness("never-expires", late.returned, &[late.op], text)
 }
 
-/// Checks that no operation found `lease` alive more than `limit` after its TTL had run out.
-fn check_overdue(lease: LeaseId, record: &LeaseHistory, limit: Duration) -> Option<Witness> {
-    let grant = record.renewed.first().filter(|_| !record.auto_renewed)?;
-    record.alive.iter().find_map(|alive| {
-        let windows = record.renewal_windows.iter();
+/// An operation that found a lease alive which no client renews in the background.
+pub(super) struct Survival {
+    pub(super) lease: LeaseId,
+    pub(super) ttl: Duration,
+    pub(super) granted_by: OpId,
+    /// The latest time at which the lease may have been renewed before that operation returned.
+    pub(super) renewed: SimTime,
+    pub(super) found_by: OpId,
+    pub(super) invoked: SimTime,
+    pub(super) returned: SimTime,
+}
+
+fn survivals_of(lease: LeaseId, record: &LeaseHistory) -> impl Iterator<Item = Survival> {
+    let grant = record.renewed.first().filter(|_| !record.auto_renewed);
+    record.alive.iter().filter_map(move |alive| {
+        let (grant, windows) = (grant?, record.renewal_windows.iter());
         let renewed = windows
             .filter(|(invoked, _)| *invoked <= alive.returned)
             .fold(grant.returned, |latest, (_, until)| latest.max(*until));
-        let age = alive.invoked.since(renewed);
-        (age > record.ttl + limit).then(|| Witness {
-            kind: "overdue",
-            summary: format!(
-                "{} found lease {lease} (TTL {}) alive {} after its last possible renewal, but \
-                 `expires_within` allows only {} beyond the TTL",
-                alive.op,
-                format_duration(record.ttl),
-                format_duration(age),
-                format_duration(limit)
-            ),
-            details: vec![],
-            at: alive.returned,
-            ops: vec![grant.op, alive.op],
-            hosts: Default::default(),
-            surviving: vec![],
-            blame: None,
+        Some(Survival {
+            lease,
+            ttl: record.ttl,
+            granted_by: grant.op,
+            renewed,
+            found_by: alive.op,
+            invoked: alive.invoked,
+            returned: alive.returned,
         })
     })
+}
+
+/// Returns the survivals of all leases.
+pub(super) fn survivals(view: &View<'_>) -> Vec<Survival> {
+    let leases = lease_histories(view, view.ops());
+    let all = leases
+        .iter()
+        .flat_map(|(id, record)| survivals_of(*id, record));
+    all.collect()
+}
+
+/// Checks that no operation found `lease` alive more than `limit` after its TTL had run out.
+fn check_overdue(lease: LeaseId, record: &LeaseHistory, limit: Duration) -> Option<Witness> {
+    let age = |it: &Survival| it.invoked.since(it.renewed);
+    let late = survivals_of(lease, record).find(|it| age(it) > record.ttl + limit)?;
+    let summary = format!(
+        "{} found lease {lease} (TTL {}) alive {} after its last possible renewal, but \
+         `expires_within` allows only {} beyond the TTL",
+        late.found_by,
+        format_duration(record.ttl),
+        format_duration(age(&late)),
+        format_duration(limit)
+    );
+    let ops = vec![late.granted_by, late.found_by];
+    Some(Witness::new("overdue", late.returned, ops, summary))
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ mod metadata;
 mod mutual_exclusion;
 mod out_of_model;
 mod private;
+mod progress;
 mod raft;
 mod revisions;
 #[cfg(test)]
@@ -43,6 +44,7 @@ pub static ALL: &[Checker] = &[
     greeting::CHECKER,
     raft::CHECKER,
     shards::CHECKER,
+    progress::CHECKER,
 ];
 
 /// Returns a witness for a violation that involves `ops`, at the time of their last response.

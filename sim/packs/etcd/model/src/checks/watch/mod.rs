@@ -29,6 +29,7 @@
 //! watch. It requires previous values only if nodes report their compactions. A history in which no
 //! watch has delivered a change is never valid: see [`silence`].
 
+mod demand;
 mod silence;
 mod streams;
 
@@ -39,6 +40,7 @@ use crate::ops::{
     abbreviate,
     call::{Call, PRIVATE_PREFIX, WatchCreate},
 };
+pub(super) use demand::demand;
 use squall_collections::{Collect, LookupSet};
 use squall_judge::Sink;
 use std::collections::BTreeMap;
@@ -50,14 +52,16 @@ pub(crate) const CHECKER: Checker = Checker {
     about: "a watch delivers every matching change exactly once and in order; all changes of \
             one revision arrive in the same response",
     applies: &|view| {
-        let is_watch =
-            |op: &Op| matches!(op, Op::Watch { .. }) || matches!(op.call(), Some(Call::Watch(_)));
         applies(view, |view| view.requests().any(is_watch))
             && (applies(view, silence::has_delivery)
                 || check_all(view, |_| Sink::default()) != Verdict::Valid)
     },
     check: &|view| check_all(view, |view| Sink::of(view)),
 };
+
+fn is_watch(op: &Op) -> bool {
+    matches!(op, Op::Watch { .. }) || matches!(op.call(), Some(Call::Watch(_)))
+}
 
 /// The response that has confirmed the creation of a watch.
 #[derive(Clone, Copy)]

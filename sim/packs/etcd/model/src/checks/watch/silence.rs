@@ -13,7 +13,7 @@ use std::time::Duration;
 const STARVED_MIN: usize = 3;
 
 /// The time that a watch gets to catch up. etcd serves such watches every 100 ms.
-const CATCH_UP: Duration = Duration::from_millis(400);
+pub(super) const CATCH_UP: Duration = Duration::from_millis(400);
 
 /// Returns whether any watch has delivered a change.
 pub(super) fn has_delivery(view: &View<'_>) -> bool {

@@ -1,0 +1,43 @@
+//! A follower's request for the leadership, which travels in its replies to heartbeats. It therefore
+//! reaches a leader that accepts no connections.
+
+use squall_env::{Env, LocalInstant};
+use std::{
+    collections::BTreeMap,
+    net::SocketAddr,
+    sync::{Arc, Mutex},
+};
+
+/// The time until which this follower asks for the leadership of one group. Clones share the value.
+#[derive(Clone, Default)]
+pub(crate) struct OwnBid(Arc<Mutex<Option<(u64, LocalInstant)>>>);
+
+impl OwnBid {
+    /// Asks the leader of `term` for the leadership, until the given time.
+    pub(crate) fn place(&self, term: u64, until: LocalInstant) {
+        *self.0.lock().expect("mutex poisoned") = Some((term, until));
+    }
+
+    pub(super) fn is_open<E: Env>(&self, term: u64) -> bool {
+        let bid = *self.0.lock().expect("mutex poisoned");
+        bid.is_some_and(|(placed_in, until)| placed_in == term && E::now() < until)
+    }
+}
+
+/// The latest bid that this node has received in each group, as its term and the address of its
+/// sender. Clones share the same state.
+#[derive(Clone, Default)]
+pub(super) struct ReceivedBids(Arc<Mutex<BTreeMap<u64, (u64, SocketAddr)>>>);
+
+impl ReceivedBids {
+    pub(super) fn record(&self, group: u64, term: u64, from: SocketAddr) {
+        let mut bids = self.0.lock().expect("mutex poisoned");
+        bids.insert(group, (term, from));
+    }
+
+    /// Removes the bid of `group`, and returns its sender unless it is from another term.
+    pub(super) fn take(&self, group: u64, term: u64) -> Option<SocketAddr> {
+        let (placed_in, from) = self.0.lock().expect("mutex poisoned").remove(&group)?;
+        (placed_in == term).then_some(from)
+    }
+}
