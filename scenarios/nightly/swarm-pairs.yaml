@@ -29,5 +29,7 @@ swarm:
   fault_free: 30%
   vary: [timeouts, elections, client-timeout, snapshots, workloads]
   params: [require_leader, short_deadlines, shard_piece_bytes, snapshot_memory_bytes, watch_batch_changes, watch_cache_changes]
+  conditions: [quorum-fault]
+quorum_writes: { within: 8s }
 liveness: { within: 20s }
 sometimes: [shard-moved, leader-changed, node-restarted, lock-acquired]

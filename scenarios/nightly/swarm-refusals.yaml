@@ -2,7 +2,7 @@
 format: 1
 name: swarm-refusals
 about: The leader refuses new connections for long, and then loses the old ones. A quorum must outlast that.
-cluster: { nodes: 3..5 }
+cluster: { nodes: 3..5, shards: 2 }
 workloads:
   - kv: { clients: 2, keys: 2, think: 200ms..400ms }
   - lock: { clients: 2, ttl: 1, think: 200ms..400ms }

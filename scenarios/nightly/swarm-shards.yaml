@@ -17,5 +17,7 @@ swarm:
   short_runs: { share: 80%, duration: 3s..5s }
   fault_free: 30%
   vary: [timeouts, elections, latency, client-timeout, sticky, snapshots]
+  conditions: [quorum-fault]
+quorum_writes: { within: 8s }
 liveness: { within: 20s }
 sometimes: [shard-moved, leader-changed, node-restarted, request-repeated, lease-expired, watch-resumed]

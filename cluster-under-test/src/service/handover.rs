@@ -91,13 +91,14 @@ impl<E: Env> Replica<E> {
 
     /// Returns, once, whether a request could not be sent to a leader that has been heard since.
     fn take_unsent_request(&self) -> bool {
-        let mut unsent_at = self.handover.unsent_at.lock().expect("mutex poisoned");
+        let mut unsent = self.handover.unsent.lock().expect("mutex poisoned");
+        unsent.take_if(|(term, at)| {
+            *term != self.log.vote_term() || E::now().since(*at) > self.handover_timeout()
+        });
         // A heartbeat that was already in flight does not show that the leader is alive.
         let margin = self.election_timeout / 4;
-        let now = E::now();
-        unsent_at.take_if(|at| now.since(*at) > self.handover_timeout());
-        let is_alive = |at: &mut LocalInstant| self.leader_contact.is_after(*at + margin);
-        unsent_at.take_if(is_alive).is_some()
+        let heard_since = unsent.take_if(|(_, at)| self.leader_contact.is_after(*at + margin));
+        heard_since.is_some()
     }
 
     /// Asks for the leadership if a new connection to the leader fails, and this node could replace it.

@@ -88,8 +88,9 @@ pub(crate) struct ReplicaInner<E: Env> {
 /// ([`super::handover`]).
 #[derive(Default)]
 pub(crate) struct HandoverState {
-    /// The time at which a request first could not be sent to the leader, until that is examined.
-    pub(super) unsent_at: Mutex<Option<LocalInstant>>,
+    /// The term and the time at which a request first could not be sent to the leader, until that is
+    /// examined.
+    pub(super) unsent: Mutex<Option<(u64, LocalInstant)>>,
     /// The last time that this member took the leadership because another could not use the leader.
     pub(super) taken_at: Mutex<Option<LocalInstant>>,
     pub(crate) bid: OwnBid,
@@ -247,7 +248,7 @@ impl<E: Env> Replica<E> {
         let (deadline, until) = (began + self.request_timeout, began + self.leader_wait);
         let mut pause = RETRY_INTERVAL;
         loop {
-            let known_leader = self.leader();
+            let (known_leader, term) = (self.leader(), self.log.vote_term());
             let error = match timeout_at::<E, _>(deadline, local())
                 .await
                 .map_err(|_| timed_out())?
@@ -267,8 +268,8 @@ impl<E: Env> Replica<E> {
                 },
             };
             if was_never_sent(&reason) {
-                let mut unsent_at = self.handover.unsent_at.lock().expect("mutex poisoned");
-                unsent_at.get_or_insert_with(E::now);
+                let mut unsent = self.handover.unsent.lock().expect("mutex poisoned");
+                unsent.get_or_insert((term, E::now()));
             } else if !is_wrong_leader(&reason) {
                 return Err(reason);
             }

@@ -10,6 +10,7 @@ duration: 15s
 faults:
   - every: 1s..4s
     move-shard: {}
-swarm: { pick: 1..4, vary: [shards, latency] }
+swarm: { pick: 1..4, vary: [shards, latency], conditions: [quorum-fault] }
+quorum_writes: { within: 8s }
 liveness: { within: 20s }
 sometimes: [shard-moving, shard-moved, leader-changed, node-restarted, request-repeated, lease-expired, watch-resumed]

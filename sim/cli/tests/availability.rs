@@ -33,6 +33,8 @@ fn canaries_pass_without_their_bug(seeds: u64) {
         "minority-leader",
         "full-leader-stays",
         "lost-message-stalls",
+        "unreachable-leader-stays",
+        "split-leaders-stay",
     ] {
         let mut scenario = load_scenario(&format!("canary/{name}.yaml"));
         scenario.bugs.clear();
