@@ -7,9 +7,9 @@ cluster: { nodes: 3, shards: 2 }
 workloads:
   - register: { clients: 3, keys: 1, think: 100ms, mix: { put: 1 } }
   - kv: { clients: 1, keys: 1, think: 300ms, mix: { put: 1 } }
-duration: 19s
+duration: 21s
 faults:
-  - { at: 5s, partition: { cut: [[leader, one-follower]], for: 14s } }
-  - { at: 6s, move-shard: { key: k1 } }
+  - { at: 9s, partition: { cut: [[leader, { leader_of: { key: k1 } }]], for: 12s } }
+  - { at: 9100ms, move-shard: { key: k1 } }
 quorum_writes: { within: 4s }
-expect: { violation: quorum-progress, within_seeds: 10 }
+expect: { violation: quorum-progress, within_seeds: 5 }

@@ -9,16 +9,15 @@ workloads:
   - watch: { clients: 2, prefix: "{t1}kv/" }
   - lock: { clients: 3, ttl: 1, think: 100ms..300ms }
   - election: { clients: 2, ttl: 1, think: 100ms..300ms }
-duration: 24s
+duration: 27s
 faults:
-  - { at: 4s..5s, partition: { cut: [[leader, one-follower]], for: 20s } }
-  - { at: 4s..6s, partition: { cut: [[leader, one-follower]], direction: from, for: 100ms..20s } }
-  - { when: lock-acquired, within: 5s..8s, kill: { target: subject } }
-  - { every: 2s..4s, move-shard: {} }
+  - { between: 7s..9s, partition: { cut: [[leader, { leader_of: { key: "{line}" } }]], for: 20s } }
+  - { between: 7s..9s, partition: { cut: [[one, one-follower]], direction: from, for: 20s } }
+  - { when: lock-acquired, within: 9s..12s, kill: { target: subject } }
 swarm:
   # Most other faults would restart the period of `quorum_writes`.
   pick: 1
-  kinds: [load-spike]
+  kinds: [move-shard]
   vary: [elections, latency, shards]
 quorum_writes: { within: 8s }
 liveness: { within: 20s }
