@@ -9,7 +9,7 @@ workloads:
   - kv: { clients: 1, keys: 1, think: 300ms, mix: { put: 1 } }
 duration: 21s
 faults:
-  - { at: 9s, partition: { cut: [[leader, { leader_of: { key: k1 } }]], for: 12s } }
-  - { at: 9100ms, move-shard: { key: k1 } }
+  - { at: 9s, partition: { cut: [[leader, { leader_of: 2 }]], for: 12s } }
+  - { at: 9100ms, move-shard: { key: k1, to: 2 } }
 quorum_writes: { within: 4s }
 expect: { violation: quorum-progress, within_seeds: 5 }

@@ -432,3 +432,16 @@ fn swarm_conditions_reach_some_seeds_and_leave_replayable_plans() {
     }
     assert_eq!(seen, ["idle", "lan", "long-fault", "no tail", "wan"].into());
 }
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_dead_client_loses_its_lock_although_two_leaders_are_cut_off_from_each_other() {
+    let keys = "cluster: { nodes: 3, shards: 2 }
+workloads: [lock: { clients: 3, ttl: 1, think: 100ms }]
+steps:
+  - when: lock-acquired
+  - { after: 10s, partition: { cut: [[leader, { leader_of: { key: '{line}' } }]] } }
+  - { when: lock-acquired, kill: { target: subject } }
+  - { require: lock-acquired, timeout: 4s }";
+    assert_detects(keys, "split-leaders-stay", "never");
+}

@@ -8,8 +8,8 @@ use crate::raft_message::RaftMessage;
 use crate::resend::{Comparison, ResendRecord};
 use crate::state_difference::StateDifference;
 use crate::{
-    ClientId, Incident, NodeId, OpId, Party, SimTime, Stall, StepCheck, assertions::AssertionSummary,
-    execution::ExecutionRecord, identity::Identity,
+    ClientId, Incident, NodeId, OpId, Party, SimTime, Stall, StepCheck,
+    assertions::AssertionSummary, execution::ExecutionRecord, identity::Identity,
 };
 use serde::{Deserialize, Serialize};
 use std::{fmt, time::Duration};

@@ -29,7 +29,10 @@ pub(in crate::checks) fn demand(view: &View<'_>, memory: Duration) -> Demand {
         .map(|op| (op.id, op))
         .collect();
     // The `watch` checker reports a history that is not even well-formed.
-    let watches = view.requests().any(is_watch).then(|| Watches::check_streams(view, Sink::default()));
+    let watches = view
+        .requests()
+        .any(is_watch)
+        .then(|| Watches::check_streams(view, Sink::default()));
     let Some(Ok(watches)) = watches else {
         return Demand::default();
     };
