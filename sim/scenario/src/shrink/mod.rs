@@ -79,10 +79,17 @@ pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Pla
         }
     }
     let run = cheaper.as_ref().unwrap_or(run);
+    let mut without_rounds = None;
     if !shrinker.is_expensive && rounds::is_made_of_rounds(&shrinker.best) {
-        shrinker.shrink_rounds(run);
-        return in_order(shrinker.best);
+        shrinker.reduce_rounds(run);
+        if !shrinker.best.faults.is_empty() || shrinker.best.has_assertions() {
+            shrinker.refine_rounds();
+            return in_order(shrinker.best);
+        }
+        // The failure needs no round, so it is shrunk like any other.
+        without_rounds = shrinker.oracle.failing_run(&shrinker.best);
     }
+    let run = without_rounds.as_ref().unwrap_or(run);
     let is_large = sampling::is_large(&shrinker.best);
     let without_idle = shrinker.drop_idle_faults(run);
     let run = without_idle.as_ref().unwrap_or(run);

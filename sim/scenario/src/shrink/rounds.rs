@@ -102,14 +102,18 @@ fn variations(plan: &WrittenPlan) -> Vec<Plan> {
 }
 
 impl Shrinker<'_> {
-    /// Shrinks the best plan, of which `run` is a failing run.
-    pub(super) fn shrink_rounds(&mut self, run: &FailingRun) {
+    /// Applies the first two passes to the best plan, of which `run` is a failing run.
+    pub(super) fn reduce_rounds(&mut self, run: &FailingRun) {
         self.end_at_violation(run);
         self.imply_duration();
         self.oracle.persist(true);
         self.keep_last_rounds();
         self.drop_whole_rounds();
         self.oracle.persist(false);
+    }
+
+    /// Applies the other passes.
+    pub(super) fn refine_rounds(&mut self) {
         self.join_steps();
         for _ in 0..2 {
             self.climb();
