@@ -40,6 +40,7 @@ pub use dedup::apply_once;
 pub use outline::Outline;
 pub use range::range;
 pub(crate) use range::range_with_bugs;
+pub use session::SessionOutline;
 pub use slots::{FIRST_EPOCH, Move};
 pub use store::{KeyChange, Lease, Store, Version};
 

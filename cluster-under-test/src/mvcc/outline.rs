@@ -1,6 +1,6 @@
 //! Summarizes each part of a store, so that a simulation can name the part in which replicas diverge.
 
-use super::Store;
+use super::{Store, session::SessionOutline};
 
 /// Numbers that are equal on all replicas at one log index, and that take no walk over the keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,8 +15,8 @@ pub struct Outline {
     pub grants: u64,
     /// The number of open sessions.
     pub sessions: u64,
-    /// The sum of their ids.
-    pub session_ids: u64,
+    /// The number of uses of all sessions up to the latest use of an open one.
+    pub session_uses: u64,
     /// The number of responses that those sessions have cached.
     pub cached_responses: u64,
     /// The number of members that have published attributes.
@@ -26,9 +26,9 @@ pub struct Outline {
 }
 
 impl Store {
-    /// Returns the id of each open session, with the number of its cached responses.
-    pub fn open_sessions(&self) -> impl ExactSizeIterator<Item = (u64, u64)> {
-        self.sessions.response_counts()
+    /// Returns a summary of each open session.
+    pub fn open_sessions(&self) -> impl ExactSizeIterator<Item = SessionOutline> {
+        self.sessions.outlines()
     }
 
     /// Returns the outline of the current state.
@@ -41,11 +41,15 @@ impl Store {
             leases: self.leases.len() as u64,
             grants: self.grants,
             sessions: self.open_sessions().len() as u64,
-            session_ids: self
+            session_uses: self
                 .open_sessions()
-                .map(|(id, _)| id)
-                .fold(0, u64::wrapping_add),
-            cached_responses: self.open_sessions().map(|(_, responses)| responses).sum(),
+                .map(|session| session.last_used)
+                .max()
+                .unwrap_or(0),
+            cached_responses: self
+                .open_sessions()
+                .map(|session| session.cached_responses)
+                .sum(),
             members: self.members.len() as u64,
             slot_epochs: owned.chain(held).fold(0, u64::wrapping_add),
         }

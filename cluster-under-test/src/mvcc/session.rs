@@ -30,6 +30,17 @@ struct Session {
     responses: BTreeMap<u64, CachedResponse>,
 }
 
+/// A summary of an open session.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SessionOutline {
+    /// The session's id.
+    pub id: u64,
+    /// The number of uses of all sessions up to the last use of this one.
+    pub last_used: u64,
+    /// The number of responses that its client has not acknowledged.
+    pub cached_responses: u64,
+}
+
 /// The saved response to one request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct CachedResponse {
@@ -264,11 +275,13 @@ impl Sessions {
         }
     }
 
-    /// Returns the id of each open session, with the number of its cached responses.
-    pub(super) fn response_counts(&self) -> impl ExactSizeIterator<Item = (u64, u64)> {
-        self.open
-            .iter()
-            .map(|(id, session)| (*id, session.responses.len() as u64))
+    /// Returns a summary of each open session.
+    pub(super) fn outlines(&self) -> impl ExactSizeIterator<Item = SessionOutline> {
+        self.open.iter().map(|(id, session)| SessionOutline {
+            id: *id,
+            last_used: session.last_used,
+            cached_responses: session.responses.len() as u64,
+        })
     }
 
     /// Feeds the open sessions to a hash function.

@@ -29,7 +29,7 @@ const GUILTY_STEPS: [(&str, RoleBefore, &str); 22] = [
     ("failed-sync-retried", None, RECOVERS),
     ("forget-vote", None, RECOVERS),
     ("keep-conflicting-suffix", FOLLOWER, "appends index"),
-    ("leader-restore", LEADER, "appends index"),
+    ("leader-restore", FOLLOWER, "is leader of term"),
     ("no-dir-sync", None, RECOVERS),
     ("read-index-from-applied", LEADER, READS),
     ("recover-one-too-few", None, RECOVERS),

@@ -125,6 +125,14 @@ fn divergences_in_different_state_are_different_bugs() {
         "{second:#}"
     );
     assert_eq!(second["known_runs"], 0);
+    for bug in second["bugs"].as_array().unwrap() {
+        let reason = bug["reason"].as_str().unwrap();
+        let things = [", key `", ", lease ", ", session "];
+        assert!(
+            things.iter().any(|thing| reason.contains(thing)),
+            "{reason}"
+        );
+    }
 
     mark_as_released(
         &project,

@@ -158,7 +158,7 @@ pub use record::{
     call_log::{CallDifference, CallLog, redact_calls},
     call_survey::{BUG_REACHED, BUG_TRIGGERED, CallSurvey},
     disk_survey::{DiskSurvey, NodeFiles},
-    divergence::{ItemId, ReplicaItems, ReplicaState, StateItems, StateMeasure},
+    divergence::{ItemId, ItemValue, ReplicaItems, ReplicaState, StateItems, StateMeasure},
     error_lines::HealthyLines,
     history_sink::HistorySink,
     invariants::{CapturedGroup, CapturedValues, InvariantRule, LOG_GROUPS},

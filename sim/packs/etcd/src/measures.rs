@@ -1,9 +1,9 @@
 //! Names the numbers by which a run finds the part of the store in which replicas diverge, and the
 //! keys, leases and sessions that those count.
 
-use squall_cluster::mvcc::{Outline, Store};
+use squall_cluster::mvcc::{KeyChange, Outline, Store};
 use squall_history::abbreviate;
-use squall_run::{ItemId, ReplicaItems, StateItems, StateMeasure};
+use squall_run::{ItemId, ItemValue, ReplicaItems, StateItems, StateMeasure};
 
 const KEYS: &str = "keys";
 const LEASES: &str = "leases";
@@ -17,7 +17,7 @@ pub(crate) fn measures(store: &Store) -> [StateMeasure; 9] {
         leases,
         grants,
         sessions,
-        session_ids,
+        session_uses,
         cached_responses,
         members,
         slot_epochs,
@@ -29,7 +29,7 @@ pub(crate) fn measures(store: &Store) -> [StateMeasure; 9] {
         measure(LEASES, "the number of leases", leases),
         measure(LEASES, "the number of leases ever granted", grants),
         measure(SESSIONS, "the number of sessions", sessions),
-        measure(SESSIONS, "the sum of the sessions' ids", session_ids),
+        measure(SESSIONS, "the number of uses of sessions", session_uses),
         measure(SESSIONS, "the number of cached responses", cached_responses),
         measure(KEYS, "the revision", revision),
         measure(KEYS, "the number of keys", keys),
@@ -44,20 +44,34 @@ impl ReplicaItems for StoreItems<'_> {
         let StoreItems(store) = self;
         match part {
             KEYS => {
-                let revision = store.revision();
-                let keys = store
-                    .changes(revision)
-                    .map(|change| ItemId::Bytes(change.key[..].into()));
-                keys.map(|key| (key, revision.unsigned_abs())).collect()
+                let changes = store.changes(store.revision());
+                let item = |change: KeyChange<'_>| {
+                    let value = [change.version.mod_revision, change.version.version];
+                    (
+                        ItemId::Bytes(change.key[..].into()),
+                        value.map(i64::unsigned_abs),
+                    )
+                };
+                changes.map(item).collect()
             }
             LEASES => store
                 .leases()
                 .iter()
-                .map(|(id, lease)| (ItemId::Number(id.cast_unsigned()), lease.ttl.unsigned_abs()))
+                .map(|(id, lease)| {
+                    (
+                        ItemId::Number(id.cast_unsigned()),
+                        [lease.grant, lease.ttl.unsigned_abs()],
+                    )
+                })
                 .collect(),
             SESSIONS => store
                 .open_sessions()
-                .map(|(id, responses)| (ItemId::Number(id), responses))
+                .map(|session| {
+                    (
+                        ItemId::Number(session.id),
+                        [session.last_used, session.cached_responses],
+                    )
+                })
                 .collect(),
             _ => vec![],
         }
@@ -71,14 +85,18 @@ impl ReplicaItems for StoreItems<'_> {
         }
     }
 
-    fn describe(&self, part: &str, value: Option<u64>) -> String {
+    fn describe(&self, part: &str, value: Option<ItemValue>) -> String {
         match (part, value) {
-            (KEYS, Some(revision)) => format!("at revision {revision}"),
+            (KEYS, Some([revision, 0])) => format!("deleted at revision {revision}"),
+            (KEYS, Some([revision, version])) => {
+                format!("at revision {revision} (version {version})")
+            }
             (KEYS, None) => "at an earlier revision or absent".to_string(),
             (_, None) => "absent".to_string(),
-            (LEASES, Some(ttl)) => format!("granted for {ttl} s"),
-            (_, Some(1)) => "open with 1 cached response".to_string(),
-            (_, Some(responses)) => format!("open with {responses} cached responses"),
+            (LEASES, Some([grant, ttl])) => format!("alive (TTL {ttl} s, grant {grant})"),
+            (_, Some([last_used, responses])) => {
+                format!("open (last use {last_used}, cached responses {responses})")
+            }
         }
     }
 }

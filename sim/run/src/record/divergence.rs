@@ -28,8 +28,11 @@ pub enum ItemId {
     Bytes(Box<[u8]>),
 }
 
-/// Things in one part of the state, each with a number that is equal on all replicas.
-pub type StateItems = Vec<(ItemId, u64)>;
+/// Two numbers of a thing that are equal on all replicas. The first grows with the time of its last change.
+pub type ItemValue = [u64; 2];
+
+/// Things in one part of the state.
+pub type StateItems = Vec<(ItemId, ItemValue)>;
 
 /// The things that a replica holds, by which a divergence is named more exactly than by a measure.
 pub trait ReplicaItems {
@@ -40,8 +43,8 @@ pub trait ReplicaItems {
     /// Returns the name of a thing in reports.
     fn name(&self, part: &str, id: &ItemId) -> String;
 
-    /// Returns the words that follow "is" for a thing with this number, or for one that is not listed.
-    fn describe(&self, part: &str, value: Option<u64>) -> String;
+    /// Returns the words that follow "is" for a thing with this value, or for one that is not listed.
+    fn describe(&self, part: &str, value: Option<ItemValue>) -> String;
 }
 
 /// The state of a replica at one log index.
@@ -109,7 +112,7 @@ impl FirstReports {
     }
 
     /// Returns a thing in `part` that differs in `state`, and its two descriptions. Of several, it is
-    /// the one with the greatest number.
+    /// the one that changed last.
     fn differing_item(
         &self,
         part: &str,
@@ -117,7 +120,7 @@ impl FirstReports {
     ) -> Option<(String, [String; 2])> {
         let (_, earlier) = self.items.get(part)?.range(..=state.index).next_back()?;
         let later = state.items.items(part);
-        let mut values = BTreeMap::<&ItemId, [Option<u64>; 2]>::new();
+        let mut values = BTreeMap::<&ItemId, [Option<ItemValue>; 2]>::new();
         for (side, items) in [earlier, &later].into_iter().enumerate() {
             for (id, value) in items {
                 values.entry(id).or_default()[side] = Some(*value);
@@ -250,7 +253,7 @@ mod tests {
         fn items(&self, _part: &str) -> StateItems {
             self.0
                 .iter()
-                .map(|(id, value)| (ItemId::Number(*id), *value))
+                .map(|(id, value)| (ItemId::Number(*id), [*value, 0]))
                 .collect()
         }
 
@@ -258,8 +261,8 @@ mod tests {
             format!("{id:?}")
         }
 
-        fn describe(&self, _part: &str, value: Option<u64>) -> String {
-            format!("{value:?}")
+        fn describe(&self, _part: &str, value: Option<ItemValue>) -> String {
+            format!("{:?}", value.map(|[number, _]| number))
         }
     }
 

@@ -186,7 +186,7 @@ struct Raft {
     messages: Messages,
     /// The highest term that has had a leader.
     latest_leader_term: u64,
-    /// For each term whose leader has restarted, the first entry that it then added without an election.
+    /// For each term whose leader has restarted and led again without an election, the step in which it did.
     resumed: Lookup<u64, Suspect>,
     /// The entry that is being checked.
     step: Step,
@@ -297,7 +297,13 @@ impl Raft {
                 role: Role::Leader,
                 ..
             } => {
-                node.leader_term = Some(*term);
+                if node.leader_term.replace(*term).is_none() && self.leaders.get(term) == Some(&id)
+                {
+                    let fault = format!("{id} led term {term} again, without an election");
+                    self.resumed
+                        .entry(*term)
+                        .or_insert(Suspect::new(id, self.step).because(fault));
+                }
                 self.latest_leader_term = self.latest_leader_term.max(*term);
                 self.check_sole_leader(id, *term)?;
                 self.check_completeness(id, *term)
@@ -506,17 +512,6 @@ impl Raft {
                 .with_node(missing.committed_by)
                 .blaming(Some(missing.truncation)));
             }
-        }
-        if let Some((term, leader)) = node.known_leader()
-            && leader == id
-            && node.leader_term.is_none()
-            && node.recovery_at(id, self.step.at).is_none()
-            && entries.last().is_some_and(|last| last.1 == term)
-        {
-            let fault = format!("{id} led term {term} again after a restart, without an election");
-            self.resumed
-                .entry(term)
-                .or_insert(Suspect::new(id, self.step).because(fault));
         }
         let log = &mut node.log;
         for mark in entries {

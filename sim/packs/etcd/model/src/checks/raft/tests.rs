@@ -850,7 +850,8 @@ fn the_guilty_step_is_blamed_and_its_damage_is_kept() {
         ("*n1 boot; n1 append 0:1; n1 up", &["durable-lost"]),
         ("n1 vote 2>n2; *n1 boot; n1 vote 1>n1!", &["monotonic-term"]),
         (
-            "n1 append 2:1 3:1; n1 boot; n1 vote 1>n1!; *n1 append 0:1 1:1 2:1; n1 append 3:1x",
+            "n1 append 2:1 3:1; n1 boot; n1 vote 1>n1!; n1 append 0:1 1:1 2:1; *n1 lead 1; \
+             n1 append 3:1x",
             &["log-matching"],
         ),
         (
