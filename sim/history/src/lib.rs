@@ -35,6 +35,7 @@ pub mod claims;
 mod codec;
 mod command;
 mod command_results;
+mod consensus_message;
 mod dependency;
 mod digest;
 mod effect;
@@ -59,7 +60,6 @@ mod ownership;
 mod payload;
 mod places;
 mod probed_state;
-mod raft_message;
 mod resend;
 mod rng;
 mod severity;
@@ -78,6 +78,7 @@ pub use calls::messages::{ANY_METHOD, MessageFilter, matches_method, short_metho
 pub use codec::{Codec, FORMAT, ReadError, read_jsonl, to_line, write_jsonl};
 pub use command::{CommandExit, CommandOp, Schedule};
 pub use command_results::{CommandResults, command_results, executions};
+pub use consensus_message::{ConsensusMessage, LogPosition};
 pub use dependency::{Dependency, DependencyKind};
 pub use digest::digest_of;
 pub use effect::{Change as EffectChange, Effect, EffectResult, FaultRef, Link, Party, PowerLoss};
@@ -117,7 +118,6 @@ pub use places::{
     USUAL_STALL_MAX, is_event_place,
 };
 pub use probed_state::ProbedState;
-pub use raft_message::{LogPosition, RaftMessage};
 pub use resend::{Agreement, Answer, Comparison, OWN_SERVER, ResendRecord, Status, StoreCount};
 pub use rng::{SeededStream, stream};
 pub use severity::{LineSeverity, is_lead, severity_of};

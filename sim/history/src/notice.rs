@@ -1,10 +1,10 @@
 //! The typed facts about programs that a history holds besides operations and observations.
 
+use crate::consensus_message::ConsensusMessage;
 use crate::error_level::ErrorLevel;
 use crate::log_summary::LogSummary;
 use crate::loss::{Loss, LossStep};
 use crate::places::PlaceProfile;
-use crate::raft_message::RaftMessage;
 use crate::resend::{Comparison, ResendRecord};
 use crate::state_difference::StateDifference;
 use crate::{
@@ -127,10 +127,10 @@ pub enum Notice {
     Sent {
         /// The sender.
         node: NodeId,
-        /// Its Raft group.
+        /// Its replica group.
         group: u64,
-        /// The content that matters to Raft's rules.
-        message: RaftMessage,
+        /// The content that matters to the protocol's rules.
+        message: ConsensusMessage,
     },
 }
 

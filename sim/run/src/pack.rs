@@ -448,8 +448,8 @@ impl Reporter {
             .highest_index(group)
     }
 
-    /// Like [`report`](Self::report), for a message that the node sends in its Raft group `group`.
-    pub fn report_sent(&self, group: u64, message: squall_history::RaftMessage) {
+    /// Like [`report`](Self::report), for a message that the node sends in its replica group `group`.
+    pub fn report_sent(&self, group: u64, message: squall_history::ConsensusMessage) {
         let node = self.node;
         self.record(
             Notice::Sent {

@@ -4,7 +4,7 @@
 //! Those cannot break a rule that the report has not broken. The `raft` checker decides on the others.
 
 use squall_cluster::{EntryId, SentMessage};
-use squall_history::{LogPosition, NodeId, Observation, RaftMessage};
+use squall_history::{ConsensusMessage, LogPosition, NodeId, Observation};
 
 /// What one process has reported about one Raft group.
 #[derive(Default)]
@@ -60,12 +60,12 @@ impl Justified {
     }
 
     /// Returns `message` as the history records it, unless the reports so far justify it.
-    pub(crate) fn unjustified(&mut self, message: SentMessage) -> Option<RaftMessage> {
+    pub(crate) fn unjustified(&mut self, message: SentMessage) -> Option<ConsensusMessage> {
         match message {
             SentMessage::VoteRequest { term, last } => {
                 let last = position(last);
                 (self.is_truncated || Some(last) > self.log_end)
-                    .then_some(RaftMessage::VoteRequest { term, last })
+                    .then_some(ConsensusMessage::VoteRequest { term, last })
             }
             SentMessage::VoteGrant {
                 term,
@@ -73,19 +73,19 @@ impl Justified {
                 last,
             } => {
                 let (candidate, last) = (NodeId(candidate as u32), last.map(position));
-                (last < self.log_end).then_some(RaftMessage::VoteGrant {
+                (last < self.log_end).then_some(ConsensusMessage::VoteGrant {
                     term,
                     candidate,
                     last,
                 })
             }
             SentMessage::Acknowledgement(last) => {
-                raise(&mut self.stored, last.index).then_some(RaftMessage::Acknowledgement {
+                raise(&mut self.stored, last.index).then_some(ConsensusMessage::Acknowledgement {
                     last: position(last),
                 })
             }
             SentMessage::Commit { term, last } => {
-                raise(&mut self.committed, last.index).then_some(RaftMessage::Commit {
+                raise(&mut self.committed, last.index).then_some(ConsensusMessage::Commit {
                     term,
                     last: position(last),
                 })
@@ -95,7 +95,7 @@ impl Justified {
                 index,
                 began: applied,
                 is_forwarded,
-            } => (index < applied).then_some(RaftMessage::ReadIndex {
+            } => (index < applied).then_some(ConsensusMessage::ReadIndex {
                 term,
                 index,
                 applied,

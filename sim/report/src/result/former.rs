@@ -1,4 +1,4 @@
-//! The names that release 0c36d01e gave the failure of a program, or a violation of `raft`. Stored known
+//! The names that release 0c36d01e gave the failure of a program, or a guilty step. Stored known
 //! failures and regressions have those, and each stands for all the failures that it included.
 
 use super::RunFinding;

@@ -8,7 +8,7 @@ use super::{
     violation::{Step, Suspect, Violation},
 };
 use squall_collections::Lookup;
-use squall_history::{LogPosition, NodeId, RaftMessage};
+use squall_history::{ConsensusMessage, LogPosition, NodeId};
 
 /// What the whole group had done when a message was sent.
 #[derive(Clone, Copy)]
@@ -36,7 +36,7 @@ impl Messages {
         id: NodeId,
         node: &NodeState,
         step: Step,
-        message: RaftMessage,
+        message: ConsensusMessage,
         progress: Progress,
     ) -> Result<(), Violation> {
         let suspect = |fault| Suspect::new(id, step).because(fault);
@@ -48,7 +48,7 @@ impl Messages {
             end.map_or("is empty".to_string(), |end| format!("ends at {end}"))
         };
         match message {
-            RaftMessage::VoteRequest { term, last } if Some(last) > own_end => {
+            ConsensusMessage::VoteRequest { term, last } if Some(last) > own_end => {
                 let fault = format!(
                     "{id} requested votes in term {term} for a log that ends at {last}, although its log {}",
                     describe(own_end)
@@ -56,7 +56,7 @@ impl Messages {
                 self.false_votes.entry((term, id)).or_insert(suspect(fault));
             }
             // The response can be late, and the winner's entries may have arrived meanwhile.
-            RaftMessage::VoteGrant {
+            ConsensusMessage::VoteGrant {
                 term,
                 candidate,
                 last,
@@ -70,14 +70,16 @@ impl Messages {
                     .entry((term, candidate))
                     .or_insert(suspect(fault));
             }
-            RaftMessage::Acknowledgement { last } if !node.has_durable(last.index, last.term) => {
+            ConsensusMessage::Acknowledgement { last }
+                if !node.has_durable(last.index, last.term) =>
+            {
                 let fault = format!("{id} acknowledged {last} before it had synced that entry");
                 self.unsynced.push((last, suspect(fault)));
             }
-            RaftMessage::Commit { term, last } if last.term == term => {
+            ConsensusMessage::Commit { term, last } if last.term == term => {
                 self.announced = self.announced.max(Some(last.index));
             }
-            RaftMessage::Commit { term, last }
+            ConsensusMessage::Commit { term, last }
                 if Some(last.index) > progress.committed.max(self.announced) =>
             {
                 let text = format!(
@@ -88,7 +90,7 @@ impl Messages {
                 return Err(Violation::new("commit-of-another-term", text));
             }
             // A forwarded read may have begun before a later leader was elected.
-            RaftMessage::ReadIndex {
+            ConsensusMessage::ReadIndex {
                 term,
                 index,
                 applied,
@@ -100,11 +102,11 @@ impl Messages {
                 );
                 return Err(Violation::new("stale-read-index", text));
             }
-            RaftMessage::VoteRequest { .. }
-            | RaftMessage::VoteGrant { .. }
-            | RaftMessage::Acknowledgement { .. }
-            | RaftMessage::Commit { .. }
-            | RaftMessage::ReadIndex { .. } => {}
+            ConsensusMessage::VoteRequest { .. }
+            | ConsensusMessage::VoteGrant { .. }
+            | ConsensusMessage::Acknowledgement { .. }
+            | ConsensusMessage::Commit { .. }
+            | ConsensusMessage::ReadIndex { .. } => {}
         }
         Ok(())
     }

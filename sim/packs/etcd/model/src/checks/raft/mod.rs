@@ -50,8 +50,8 @@ use messages::{Messages, Progress};
 use node::{Log, NodeState, Removed};
 use squall_collections::Lookup;
 use squall_history::{
-    BootData, DiskHealth, EntryKind, LogEntryMeta, NodeId, Notice, Observation, RaftMessage, Role,
-    View,
+    BootData, ConsensusMessage, DiskHealth, EntryKind, LogEntryMeta, NodeId, Notice, Observation,
+    Role, View,
 };
 use squall_judge::LogIndexMap;
 use std::{collections::BTreeMap, time::Duration};
@@ -201,7 +201,7 @@ impl Raft {
         self.nodes.get(&id)?.lost_vote(id)
     }
 
-    fn sent(&mut self, id: NodeId, message: RaftMessage) -> Result<(), Violation> {
+    fn sent(&mut self, id: NodeId, message: ConsensusMessage) -> Result<(), Violation> {
         let progress = Progress {
             committed: self.committed.last().map(|(index, _)| *index),
             latest_leader_term: self.latest_leader_term,

@@ -51,24 +51,24 @@ fn check_script(script: &str) -> Verdict {
             term: pair(text).1,
         };
         let message = match words[1..] {
-            ["asks", term, end] => Some(RaftMessage::VoteRequest {
+            ["asks", term, end] => Some(ConsensusMessage::VoteRequest {
                 term: term.parse().unwrap(),
                 last: last(end),
             }),
             ["grants", vote, end] => {
                 let (term, candidate) = vote.split_once(">n").unwrap();
-                Some(RaftMessage::VoteGrant {
+                Some(ConsensusMessage::VoteGrant {
                     term: term.parse().unwrap(),
                     candidate: NodeId(candidate.parse().unwrap()),
                     last: Some(last(end)),
                 })
             }
-            ["acks", end] => Some(RaftMessage::Acknowledgement { last: last(end) }),
-            ["announces", term, end] => Some(RaftMessage::Commit {
+            ["acks", end] => Some(ConsensusMessage::Acknowledgement { last: last(end) }),
+            ["announces", term, end] => Some(ConsensusMessage::Commit {
                 term: term.parse().unwrap(),
                 last: last(end),
             }),
-            ["reads", term, index, applied, ref rest @ ..] => Some(RaftMessage::ReadIndex {
+            ["reads", term, index, applied, ref rest @ ..] => Some(ConsensusMessage::ReadIndex {
                 term: term.parse().unwrap(),
                 index: index.parse().unwrap(),
                 applied: applied.parse().unwrap(),

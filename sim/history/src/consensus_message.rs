@@ -1,4 +1,4 @@
-//! What a node tells its peers and clients about its Raft state.
+//! What a node tells its peers and clients about its state in a consensus protocol.
 
 use crate::NodeId;
 use serde::{Deserialize, Serialize};
@@ -23,7 +23,7 @@ impl fmt::Display for LogPosition {
 /// already justify, so a correct node records few.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum RaftMessage {
+pub enum ConsensusMessage {
     /// A candidate requests a vote.
     VoteRequest {
         /// The term of the election.
@@ -65,42 +65,42 @@ pub enum RaftMessage {
     },
 }
 
-impl RaftMessage {
+impl ConsensusMessage {
     /// Returns the log index about which the sender makes a statement.
     pub fn index(&self) -> Option<u64> {
         match self {
-            RaftMessage::VoteRequest { last, .. }
-            | RaftMessage::Acknowledgement { last }
-            | RaftMessage::Commit { last, .. } => Some(last.index),
-            RaftMessage::ReadIndex { index, .. } => Some(*index),
-            RaftMessage::VoteGrant { .. } => None,
+            ConsensusMessage::VoteRequest { last, .. }
+            | ConsensusMessage::Acknowledgement { last }
+            | ConsensusMessage::Commit { last, .. } => Some(last.index),
+            ConsensusMessage::ReadIndex { index, .. } => Some(*index),
+            ConsensusMessage::VoteGrant { .. } => None,
         }
     }
 }
 
 /// Writes a phrase that follows the sender's name.
-impl fmt::Display for RaftMessage {
+impl fmt::Display for ConsensusMessage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            RaftMessage::VoteRequest { term, last } => {
+            ConsensusMessage::VoteRequest { term, last } => {
                 write!(
                     f,
                     "requests votes in term {term} for a log that ends at {last}"
                 )
             }
-            RaftMessage::VoteGrant {
+            ConsensusMessage::VoteGrant {
                 term, candidate, ..
             } => write!(f, "grants its vote to {candidate} in term {term}"),
-            RaftMessage::Acknowledgement { last } => {
+            ConsensusMessage::Acknowledgement { last } => {
                 write!(f, "acknowledges its log up to {last}")
             }
-            RaftMessage::Commit { term, last } => {
+            ConsensusMessage::Commit { term, last } => {
                 write!(
                     f,
                     "announces, as leader of term {term}, that {last} is committed"
                 )
             }
-            RaftMessage::ReadIndex { term, index, .. } => {
+            ConsensusMessage::ReadIndex { term, index, .. } => {
                 write!(
                     f,
                     "allows, as leader of term {term}, a read at index {index}"
