@@ -87,8 +87,7 @@ pub struct AppendReply {
     /// an append.
     #[prost(bool, tag = "5")]
     pub disk_full: bool,
-    /// True if the peer cannot connect to this leader, but could be elected. Set only in the reply to
-    /// a heartbeat.
+    /// True if the peer cannot connect to this leader, but could be elected.
     #[prost(bool, tag = "6")]
     pub wants_leadership: bool,
 }

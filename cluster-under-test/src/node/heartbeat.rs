@@ -21,7 +21,7 @@ pub(super) async fn send_heartbeats<E: Env>(replicas: Vec<Replica<E>>, interval:
         E::sleep(interval).await;
         for ((replica, check), handovers) in replicas.iter().zip(&mut checks).zip(&mut handovers) {
             let term = replica.leader_term();
-            handovers.check(replica, term, &replicas[0]);
+            handovers.check(replica, term.is_some(), &replicas[0]);
             if check.as_ref().map(CheckQuorum::term) != term {
                 *check = term.map(CheckQuorum::new);
             }

@@ -44,8 +44,8 @@ pub(super) trait PeerStatus {
     fn is_disk_full(&self) -> bool;
     /// Returns the member's work on entries and snapshots.
     fn activity(&self) -> &Activity;
-    /// Returns whether the member asks the leader of `term` for the leadership.
-    fn wants_leadership(&self, term: u64) -> bool;
+    /// Returns whether the member asks for the leadership.
+    fn wants_leadership(&self) -> bool;
 }
 
 /// The maximum number of heartbeats and status probes from one peer that are handled concurrently.
@@ -87,7 +87,6 @@ impl<E: Env> BeatClient<E> {
         group: u64,
         append: pb::AppendRequest,
     ) -> Result<pb::AppendReply, Status> {
-        let term = term_of(&append);
         let beat = pb::Beat {
             group,
             append: Some(append),
@@ -95,7 +94,7 @@ impl<E: Env> BeatClient<E> {
         };
         let reply = self.call(beat).await?;
         if reply.wants_leadership {
-            self.bids.record(group, term, self.addr);
+            self.bids.record(group, self.addr);
         }
         Ok(reply)
     }
@@ -147,10 +146,6 @@ impl<E: Env> BeatClient<E> {
     }
 }
 
-fn term_of(append: &pb::AppendRequest) -> u64 {
-    append.vote.map_or(0, |vote| vote.term)
-}
-
 /// Opens a `Beat` stream to the peer. Until the stream ends, sends heartbeats and status probes
 /// over it and delivers the replies to their callers. Returns the reason for its end.
 async fn drive_stream<E: Env>(
@@ -200,10 +195,9 @@ pub(super) fn serve_beats<S: raft_server::Raft + PeerStatus>(
             let group = groups.get(beat.group)?;
             let reply = match beat.append {
                 Some(append) => {
-                    let wants_leadership = group.wants_leadership(term_of(&append));
                     let reply = group.append_once(Request::new(append)).await.ok()?;
                     pb::AppendReply {
-                        wants_leadership,
+                        wants_leadership: group.wants_leadership(),
                         ..reply.into_inner()
                     }
                 }

@@ -1,5 +1,5 @@
-//! A follower's request for the leadership, which travels in its replies to heartbeats. It therefore
-//! reaches a leader that accepts no connections.
+//! A follower's request for the leadership, which travels in its replies to heartbeats and entries.
+//! It therefore reaches a leader that accepts no connections.
 
 use squall_env::{Env, LocalInstant};
 use std::{
@@ -18,26 +18,23 @@ impl OwnBid {
         *self.0.lock().expect("mutex poisoned") = Some((term, until));
     }
 
-    pub(super) fn is_open<E: Env>(&self, term: u64) -> bool {
+    /// Returns whether the bid is still open. `term` returns this node's current term.
+    pub(super) fn is_open<E: Env>(&self, term: impl FnOnce() -> u64) -> bool {
         let bid = *self.0.lock().expect("mutex poisoned");
-        bid.is_some_and(|(placed_in, until)| placed_in == term && E::now() < until)
+        bid.is_some_and(|(placed_in, until)| E::now() < until && placed_in == term())
     }
 }
 
-/// The latest bid that this node has received in each group, as its term and the address of its
-/// sender. Clones share the same state.
+/// The sender of the latest bid that this node has received in each group. Clones share the same state.
 #[derive(Clone, Default)]
-pub(super) struct ReceivedBids(Arc<Mutex<BTreeMap<u64, (u64, SocketAddr)>>>);
+pub(super) struct ReceivedBids(Arc<Mutex<BTreeMap<u64, SocketAddr>>>);
 
 impl ReceivedBids {
-    pub(super) fn record(&self, group: u64, term: u64, from: SocketAddr) {
-        let mut bids = self.0.lock().expect("mutex poisoned");
-        bids.insert(group, (term, from));
+    pub(super) fn record(&self, group: u64, from: SocketAddr) {
+        self.0.lock().expect("mutex poisoned").insert(group, from);
     }
 
-    /// Removes the bid of `group`, and returns its sender unless it is from another term.
-    pub(super) fn take(&self, group: u64, term: u64) -> Option<SocketAddr> {
-        let (placed_in, from) = self.0.lock().expect("mutex poisoned").remove(&group)?;
-        (placed_in == term).then_some(from)
+    pub(super) fn take(&self, group: u64) -> Option<SocketAddr> {
+        self.0.lock().expect("mutex poisoned").remove(&group)
     }
 }

@@ -142,10 +142,10 @@ impl<E: Env> Connections<E> {
         self.beats(addr).has_space(group).await
     }
 
-    /// Returns the address of a follower that has asked this leader of `term` for the leadership of
-    /// `group` since the last call.
-    pub(crate) fn take_bid(&self, group: u64, term: u64) -> Option<SocketAddr> {
-        self.bids.take(group, term)
+    /// Returns the address of a follower that has asked for the leadership of `group` since
+    /// the last call.
+    pub(crate) fn take_bid(&self, group: u64) -> Option<SocketAddr> {
+        self.bids.take(group)
     }
 
     fn channel(&self, addr: SocketAddr, no_deadline: bool) -> Channel<E> {
@@ -226,6 +226,8 @@ impl<E: Env> NetworkFactory<E> {
                 append_timeout,
                 commit_delay: self.commit_delay,
                 announced_commit: self.announced_commit.clone(),
+                group: self.group,
+                bids: self.connections.bids.clone(),
                 pipeline_depth: pipeline,
                 acknowledgements: E::bug(Bug::StaleContact)
                     .then(|| self.connections.acknowledgements.of(addr, self.group)),

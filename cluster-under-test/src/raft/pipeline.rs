@@ -2,6 +2,7 @@
 
 use super::{
     announced_commit::AnnouncedCommit,
+    bids::ReceivedBids,
     convert::{Entry, append_reply_from_pb},
     loss::{Finding, LossDetector},
     stall::StallDetector,
@@ -38,6 +39,8 @@ pub(super) struct PeerLink<E: Env> {
     /// The maximum time for which a request that only updates the commit index is delayed.
     pub(super) commit_delay: Duration,
     pub(super) announced_commit: AnnouncedCommit,
+    pub(super) group: u64,
+    pub(super) bids: ReceivedBids,
     /// Notified of each successful append. `None` unless the planted bug `stale-contact` is enabled.
     pub(super) acknowledgements: Option<Arc<Notify>>,
 }
@@ -166,6 +169,10 @@ where
                     if let Some(InFlight { sent, bytes }) = self.in_flight.pop_front() {
                         self.link.loss.record_response(now.since(sent));
                         self.batch_size.record(bytes, now.since(sent.max(previous)));
+                    }
+                    if reply.wants_leadership {
+                        let link = &self.link;
+                        link.bids.record(link.group, link.duplicator.addr);
                     }
                     self.peer_awaits_commit = reply.awaited;
                     if let Some((_, until)) = self.deferred.as_mut().filter(|_| reply.awaited) {

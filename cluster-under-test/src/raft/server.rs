@@ -88,8 +88,8 @@ impl<E: Env> PeerStatus for RaftService<E> {
         &self.activity
     }
 
-    fn wants_leadership(&self, term: u64) -> bool {
-        self.bid.is_open::<E>(term)
+    fn wants_leadership(&self) -> bool {
+        self.bid.is_open::<E>(|| self.vote_term())
     }
 }
 
@@ -186,10 +186,11 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
                 leader_contact.record::<E>();
             }
         });
-        let machine = self.machine.clone();
+        let (machine, bid, log) = (self.machine.clone(), self.bid.clone(), self.log.clone());
         let replies = results.map(move |result| {
             let reply = |r| pb::AppendReply {
                 awaited: machine.is_awaited(),
+                wants_leadership: bid.is_open::<E>(|| log.vote_term()),
                 ..append_reply_to_pb::<E>(&r)
             };
             let reply = result.map(reply).map_err(raft_error)?;

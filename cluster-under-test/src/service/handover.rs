@@ -43,16 +43,16 @@ impl<E: Env> Handovers<E> {
         }
     }
 
-    /// Examines `replica`, which this node leads in `term`, if it does. `first` is group 0.
-    pub(crate) fn check(&mut self, replica: &Replica<E>, term: Option<u64>, first: &Replica<E>) {
+    /// Examines `replica`, which this node may lead. `first` is group 0.
+    pub(crate) fn check(&mut self, replica: &Replica<E>, is_leader: bool, first: &Replica<E>) {
+        let bidder = replica.connections.take_bid(replica.group);
         self.running
             .take_if(|task| Pin::new(task).now_or_never().is_some());
         if self.running.is_some() {
             return;
         }
-        if let Some(term) = term {
+        if is_leader {
             self.missed_since = None;
-            let bidder = replica.connections.take_bid(replica.group, term);
             self.running = bidder.map(|addr| E::spawn(replica.clone().accept_bid(addr)));
         } else if replica.take_unsent_request() && !E::bug(Bug::UnreachableLeaderStays) {
             self.running = Some(E::spawn(replica.clone().bid_if_refused()));
@@ -114,10 +114,20 @@ impl<E: Env> Replica<E> {
             timeout::<E, _>(limit, self.net.connect(addr)).await,
             Ok(Ok(_))
         );
-        if !accepts && self.hears_leader() && !self.space.is_full() && self.probe_quorum(term).await
-        {
+        let could_lead = self.is_voter() && !self.space.is_full();
+        if !accepts && could_lead && self.hears_leader() && self.probe_quorum(term).await {
+            self.note_takeover();
             self.handover.bid.place(term, E::now() + limit);
         }
+    }
+
+    fn is_voter(&self) -> bool {
+        let state = self.machine.state();
+        state.membership.voter_ids().any(|id| id == self.id)
+    }
+
+    fn note_takeover(&self) {
+        *self.handover.taken_at.lock().expect("mutex poisoned") = Some(E::now());
     }
 
     async fn accept_bid(self, bidder: SocketAddr) {
@@ -184,7 +194,7 @@ impl<E: Env> Replica<E> {
         }
         let leader = self.leader_hint().filter(|_| self.hears_leader());
         let addr = leader.and_then(|it| it.addr).ok_or_else(no_leader)?;
-        *self.handover.taken_at.lock().expect("mutex poisoned") = Some(E::now());
+        self.note_takeover();
         self.request_handover(addr, self.id).await
     }
 

@@ -101,7 +101,6 @@ pub use quorum::{
     Demand, Excuse, Outage, QUICK_ERROR, QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE,
     QUORUM_INTERVAL, QuorumPeriod, Quorums,
 };
-pub use quorum_writes::find_write_outage;
 pub use readiness::{NEVER_READY, NEVER_RESPONDED, NOT_PROBED, NOT_REJOINED};
 pub use registry::{
     GENERIC_CHECKERS, PRECONDITION, all_checkers, check_all, check_each, violations_so_far,

@@ -120,6 +120,9 @@ pub struct Demand {
     pub excuses: Vec<Excuse>,
     /// Whether the requests are in vain even if they get a response, like a stream that stays empty.
     pub all_fail: bool,
+    /// Whether a request can block the others. Those of a client that never tries a node of the quorum
+    /// are then excuses, because it may not learn that its turn has come.
+    pub is_queue: bool,
     /// The time that it may take in addition to the bound.
     pub grace: Duration,
     /// Whether the wait starts over after half of the bound without a pending request. Two brief
@@ -150,9 +153,9 @@ pub struct Outage<'q> {
 }
 
 impl Outage<'_> {
-    /// Returns the time at which the outage was proved.
-    pub fn at(&self) -> SimTime {
-        self.at
+    /// Returns the start of the outage, and the time at which it was proved.
+    pub fn times(&self) -> (SimTime, SimTime) {
+        (self.since, self.at)
     }
 
     /// Returns the witness. `what` begins its summary, as in "No write succeeded".
@@ -178,7 +181,6 @@ impl Outage<'_> {
 pub struct Quorums {
     periods: Vec<QuorumPeriod>,
     requests: BTreeMap<OpId, Request>,
-    has_targets: bool,
 }
 
 impl Quorums {
@@ -194,9 +196,6 @@ impl Quorums {
         Quorums {
             periods: periods(view),
             requests: requests(view),
-            has_targets: view.entries().any(|(_, entry)| {
-                matches!(entry.what, EntryKind::Asks { node, .. } if node != NodeId::NONE)
-            }),
         }
     }
 
@@ -207,45 +206,72 @@ impl Quorums {
 
     /// Returns whether the clients report which node they send requests to. No outage can be found
     /// otherwise.
-    pub fn has_targets(&self) -> bool {
-        self.has_targets
+    pub fn has_targets(view: &View<'_>) -> bool {
+        view.entries().any(
+            |(_, entry)| matches!(entry.what, EntryKind::Asks { node, .. } if node != NodeId::NONE),
+        )
     }
 
     /// Returns the first time that a quorum did not serve `demand` within its bound.
     pub fn find_outage(&self, demand: &Demand) -> Option<Outage<'_>> {
+        let requests = demand.requests.iter().filter_map(|&(op, from)| {
+            let request = self.requests.get(&op)?;
+            Some(Wait { op, from, request })
+        });
+        let waits = Vec::from_iter(requests);
         (self.periods.iter())
-            .find_map(|period| find_outage(period, demand, &self.steps(period, demand)))
+            .find_map(|period| find_outage(period, demand, &steps(period, demand, &waits)))
     }
+}
 
-    /// Returns the changes in `demand` during `period`, in order.
-    fn steps(&self, period: &QuorumPeriod, demand: &Demand) -> Vec<(SimTime, Step)> {
-        let mut steps = Vec::from_iter(demand.served.iter().map(|at| (*at, Step::Served)));
-        steps.retain(|(at, _)| *at >= period.start);
-        for (op, from) in &demand.requests {
-            let is_later =
-                |it: &&Request| it.ended.is_none_or(|end| end >= period.start.max(*from));
-            let Some(request) = self.requests.get(op).filter(is_later) else {
-                continue;
-            };
-            steps.push((*from, Step::Waits));
-            steps.extend(request.ended.map(|at| (at, Step::Ended)));
-            let in_vain = request
-                .succeeded
-                .zip(request.ended)
-                .filter(|_| demand.all_fail);
-            let failed = request.failed.iter().chain(&in_vain);
-            steps.extend(failed.map(|(it, at)| (*at, Step::Failed(*op, it.node, it.began))));
+/// A request of a [`Demand`].
+struct Wait<'q> {
+    op: OpId,
+    from: SimTime,
+    request: &'q Request,
+}
+
+/// Returns the changes in `demand`, whose requests are `waits`, during `period`, in order.
+fn steps(period: &QuorumPeriod, demand: &Demand, waits: &[Wait<'_>]) -> Vec<(SimTime, Step)> {
+    let times = period.start..=period.end;
+    let served = demand.served.iter().filter(|at| times.contains(at));
+    let mut steps = Vec::from_iter(served.map(|at| (*at, Step::Served)));
+    let waits = Vec::from_iter(waits.iter().filter(|wait| {
+        let start = period.start.max(wait.from);
+        wait.from <= period.end && wait.request.ended.is_none_or(|end| end >= start)
+    }));
+    let mut reaches_quorum = BTreeSet::new();
+    for Wait { op, from, request } in &waits {
+        steps.push((*from, Step::Waits));
+        steps.extend(request.ended.map(|at| (at, Step::Ended)));
+        let last = request.succeeded.zip(request.ended);
+        let in_vain = last.filter(|_| demand.all_fail);
+        let failed = request.failed.iter().chain(&in_vain);
+        steps.extend(failed.map(|(it, at)| (*at, Step::Failed(*op, it.node, it.began))));
+        let mut attempts = request.failed.iter().chain(&last);
+        if attempts.any(|(it, _)| it.began >= period.start && period.nodes.contains(&it.node)) {
+            reaches_quorum.insert(request.client);
         }
-        for excuse in &demand.excuses {
-            if excuse.client.is_none_or(|it| !period.absent.contains(&it)) {
-                steps.push((excuse.from, Step::ExcuseBegins));
-                steps.push((excuse.until, Step::ExcuseEnds));
-            }
-        }
-        steps.retain(|(at, _)| *at <= period.end);
-        steps.dyn_sort();
-        steps
     }
+    let blocking = waits.iter().filter(|_| demand.is_queue).filter_map(|wait| {
+        let until = wait.request.ended?;
+        let (from, client) = (wait.from, Some(wait.request.client));
+        let excuse = Excuse {
+            from,
+            until,
+            client,
+        };
+        (!reaches_quorum.contains(&wait.request.client)).then_some(excuse)
+    });
+    for excuse in demand.excuses.iter().copied().chain(blocking) {
+        if excuse.client.is_none_or(|it| !period.absent.contains(&it)) {
+            steps.push((excuse.from, Step::ExcuseBegins));
+            steps.push((excuse.until, Step::ExcuseEnds));
+        }
+    }
+    steps.retain(|(at, _)| *at <= period.end);
+    steps.dyn_sort();
+    steps
 }
 
 fn find_outage<'q>(

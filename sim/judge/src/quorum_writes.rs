@@ -15,7 +15,7 @@ pub(crate) const CHECKER: Checker = Checker {
 };
 
 /// Returns the first time that a quorum served no write at all within its bound.
-pub fn find_write_outage<'q>(view: &View<'_>, quorums: &'q Quorums) -> Option<Outage<'q>> {
+fn find_write_outage<'q>(view: &View<'_>, quorums: &'q Quorums) -> Option<Outage<'q>> {
     let mut demand = Demand::default();
     for op in view.ops().iter().filter(|op| op.ask.is_plain_write()) {
         demand.requests.push((op.id, op.invoked));
@@ -30,7 +30,7 @@ fn check(view: &View<'_>) -> Verdict {
     let quorums = Quorums::of(view);
     match find_write_outage(view, &quorums) {
         Some(outage) => outage.witness("no-writes", "No write succeeded").into(),
-        None if quorums.has_targets() => Verdict::Valid,
+        None if Quorums::has_targets(view) => Verdict::Valid,
         None => Verdict::Unknown(
             "writes to the quorum could not be checked: the clients do not report which node they \
              send requests to"

@@ -12,14 +12,20 @@ fn is_generated(step: &Step, kind: Option<&str>) -> bool {
     name.trim_end_matches(|c: char| c.is_ascii_digit()) == "step" || Some(name) == kind
 }
 
+fn ends_in_number(name: &str) -> bool {
+    name.rsplit_once('-')
+        .is_some_and(|(_, last)| last.parse::<u32>().is_ok())
+}
+
 /// Returns the plan with plain ids. This does not change its run.
 ///
 /// A step keeps a name if the scenario gave it one, or if another step ends it. The rounds of each name
 /// are numbered from 1, and a single one has no number.
 pub fn with_plain_ids(plan: Plan) -> Plan {
-    // The choice of a process depends on the id of its fault.
+    // The choice of a process depends on the id of its fault, and so does the damage to a test's disk.
     let picks_process = (plan.faults.iter()).any(|fault| fault.fault.facts().process.is_some());
-    if picks_process || plan.steps().is_empty() {
+    let runs_test = plan.runs_test();
+    if picks_process || runs_test || plan.steps().is_empty() {
         return plan;
     }
     let steps = plan.steps();
@@ -43,7 +49,8 @@ pub fn with_plain_ids(plan: Plan) -> Plan {
     for ((step, name), position) in steps.iter().zip(&names).zip(1..) {
         let id = match name {
             None => default_id(position),
-            Some(name) if totals[name] == 1 => name.to_string(),
+            // A name such as `heal-1` would be read as a round of `heal`.
+            Some(name) if totals[name] == 1 && !ends_in_number(name) => name.to_string(),
             Some(name) => {
                 let round = rounds.entry(name).or_default();
                 *round += 1;

@@ -32,7 +32,14 @@ impl Strategy for RoundSettings {
     fn applies(&self, scenario: &Scenario) -> bool {
         // A swarm draws its own settings, and a timing seed belongs to those of one run. The seeds of a
         // system file share a setup phase and a calibration, which depend on the settings.
+        // The author has chosen any limits for the defaults, and a correct service may exceed them otherwise.
+        let has_limits = scenario.has_assertions()
+            || !scenario.never.is_empty()
+            || scenario.available.is_some()
+            || scenario.latency_bound.is_some()
+            || scenario.quorum_writes.is_some();
         has_rounds(&scenario.steps)
+            && !has_limits
             && scenario.swarm.is_none()
             && scenario.world_seed.is_none()
             && scenario.profile.binary.is_none()

@@ -94,12 +94,12 @@ impl Attempts {
         let mut attempts = Attempts::default();
         for operation in recorder.inspect(|history| operations(history, since, &is_wanted)) {
             let server = operation.nodes.last().filter(|node| **node != NodeId::NONE);
-            let is_new = operation.invoked >= since;
             match operation.has_succeeded {
+                _ if operation.invoked < since => {}
                 Some(true) if on.is_none() || server.is_some_and(is_selected) => {
-                    attempts.has_success |= is_new;
+                    attempts.has_success = true;
                 }
-                Some(true) if server.is_none() => attempts.is_unattributed |= is_new,
+                Some(true) if server.is_none() => attempts.is_unattributed = true,
                 _ if on.is_some() && !operation.nodes.iter().any(is_selected) => {}
                 Some(_) => attempts.failed.push(operation.id),
                 None => attempts.pending.push((operation.id, operation.invoked)),

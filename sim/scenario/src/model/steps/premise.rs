@@ -67,8 +67,13 @@ impl Point {
 enum Difference<'p> {
     /// A disturbance is missing.
     Fault,
-    /// Whole rounds are missing, whose steps have these names.
-    Rounds(BTreeSet<&'p str>),
+    /// Whole rounds are missing.
+    Rounds {
+        /// The names of their steps.
+        names: BTreeSet<&'p str>,
+        /// Whether they only disturb and load the service, as opposed to changing it or letting it settle.
+        only_harm: bool,
+    },
     Other,
 }
 
@@ -128,6 +133,10 @@ fn is_disturbance(fault: &ScheduledFault) -> bool {
     harms && fault.bind.is_none()
 }
 
+fn is_load(fault: &ScheduledFault) -> bool {
+    faults::find(fault.fault.kind()).is_some_and(|kind| kind.family == Family::Load)
+}
+
 /// Returns `fault` as far as it matters in a run whose faults end at `end`.
 fn clipped(fault: &ScheduledFault, end: Duration) -> ScheduledFault {
     let mut fault = fault.clone();
@@ -175,7 +184,9 @@ impl<'p> Comparison<'p> {
         let mut earlier = self.differences.iter().filter(|(from, _)| *from <= end);
         earlier.all(|(_, difference)| match difference {
             Difference::Fault => is_monotone,
-            Difference::Rounds(names) => is_monotone || names.contains(step.name()),
+            Difference::Rounds { names, only_harm } => {
+                (is_monotone && *only_harm) || names.contains(step.name())
+            }
             Difference::Other => false,
         })
     }
@@ -246,7 +257,8 @@ impl<'p> Comparison<'p> {
         let expected = excerpt(&originals, |step| kept.contains(&step.id));
         let ended = BTreeSet::from_iter(expected.iter().flat_map(live_ends));
         // A later fault may be the remedy for one that has fired.
-        let mut has_fault = false;
+        let mut others = own_faults.values().filter(|fault| !fault.when.is_step());
+        let mut has_fault = others.any(|fault| fault.fault.facts().stays_down);
         let mut next = 0;
         for (index, step) in steps.iter().enumerate() {
             let waiting = Point::waiting(index);
@@ -258,8 +270,11 @@ impl<'p> Comparison<'p> {
             let skipped = &originals[next..position];
             let are_ended = |other: &&Step| live_ends(other).is_subset(&ended);
             if are_whole_rounds(&originals, next, position) && skipped.iter().all(are_ended) {
-                let names = skipped.iter().map(|other| other.name());
-                self.note(waiting, Difference::Rounds(names.collect()));
+                let names = skipped.iter().map(|other| other.name()).collect();
+                let mut missing = skipped.iter().filter_map(|it| original_faults.get(&*it.id));
+                let only_harm = missing.clone().any(|fault| is_disturbance(fault))
+                    && missing.all(|fault| is_disturbance(fault) || is_load(fault));
+                self.note(waiting, Difference::Rounds { names, only_harm });
             } else {
                 for other in skipped {
                     if !other.is_instant() || !live_ends(other).is_empty() {

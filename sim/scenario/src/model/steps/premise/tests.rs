@@ -115,3 +115,18 @@ fn only_whole_rounds_with_the_same_assertion_can_go() {
     );
     assert_eq!(without_steps(&plan, &["cut-2"]), "elect-1");
 }
+
+#[test]
+fn a_required_write_needs_the_restart_of_any_node_and_the_time_to_settle() {
+    let plan = planned(
+        "duration: 20s
+faults: [{ at: 1s, kill: { target: all } }]
+steps:
+  - { id: up, after: 2s, restart: { target: all } }
+  - { repeat: 3, steps: [{ id: settle, after: 1s }] }
+  - { id: write, require: write-acknowledged }",
+    );
+    assert_eq!(asserting(&plan), "write-1");
+    assert_eq!(without_fault(&plan, "up-1"), "");
+    assert_eq!(without_steps(&plan, &["settle-2"]), "");
+}

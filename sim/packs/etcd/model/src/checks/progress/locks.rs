@@ -91,6 +91,7 @@ pub(super) fn parts(view: &View<'_>) -> Vec<Part> {
         };
         let demand = Demand {
             excuses: own.map(|(_, excuse)| *excuse).collect(),
+            is_queue: true,
             must_be_steady: true,
             ..demand
         };

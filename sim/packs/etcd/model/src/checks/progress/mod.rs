@@ -2,7 +2,7 @@
 //!
 //! `quorum-writes` is satisfied by any successful write. This checker applies the same bound and the
 //! same evidence to each part of the service on its own, so one stuck shard or lock cannot hide among
-//! the others. It leaves a run without any successful writes to `quorum-writes`.
+//! the others. It leaves an outage of all writes to `quorum-writes`.
 
 mod locks;
 mod requests;
@@ -11,7 +11,8 @@ mod tests;
 
 use super::{Checker, Verdict, Witness, applies, lease, watch};
 use crate::ops::{View, format_duration};
-use squall_judge::{Demand, Quorums, find_write_outage};
+use squall_history::OpEnd;
+use squall_judge::{Demand, Outage, Quorums};
 use std::time::Duration;
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -21,10 +22,7 @@ pub(crate) const CHECKER: Checker = Checker {
     about: "within `quorum_writes.within`, a connected quorum serves every shard, and its leases, \
             locks, elections, sessions and watches make progress",
     applies: &|view| {
-        Quorums::any_is_due(view) && applies(view, |view| view.requests().next().is_some()) && {
-            let quorums = Quorums::of(view);
-            quorums.has_targets() && find_write_outage(view, &quorums).is_none()
-        }
+        Quorums::any_is_due(view) && Quorums::has_targets(view) && applies(view, |_| true)
     },
     check: &check,
 };
@@ -64,10 +62,19 @@ fn check(view: &squall_history::View<'_>) -> Verdict {
     });
     let outages = parts.iter().filter_map(|part| {
         let outage = quorums.find_outage(&part.demand)?;
-        Some(outage.witness(part.kind, &part.outage))
+        (!is_total(view, &outage)).then(|| outage.witness(part.kind, &part.outage))
     });
     let first = outages.chain(overdue).min_by_key(|witness| witness.at);
     first.map_or(Verdict::Valid, Verdict::from)
+}
+
+/// Returns whether clients tried to write during `outage`, and no write succeeded after its first second.
+fn is_total(view: &squall_history::View<'_>, outage: &Outage<'_>) -> bool {
+    let (start, end) = outage.times();
+    let times = start + Duration::from_secs(1)..=end;
+    let mut writes = view.ops().iter().filter(|op| op.ask.is_plain_write());
+    writes.clone().any(|op| times.contains(&op.invoked))
+        && !writes.any(|op| matches!(op.end, OpEnd::Ok(at, _) if times.contains(&at)))
 }
 
 /// Returns the first lease that was still alive when the quorum had had the time to end it.

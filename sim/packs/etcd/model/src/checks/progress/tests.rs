@@ -270,3 +270,19 @@ fn watches_must_deliver_an_acknowledged_change() {
         ["stuck-watches", "valid"]
     );
 }
+
+#[test]
+fn a_client_that_waits_only_outside_the_quorum_may_block_a_lock() {
+    let waits = |client| acquire(WaitQueueKind::Lock, client);
+    let mut history = History::new().during(1, 2..40, &waits(1), None);
+    for (_, entry) in &mut history.0 {
+        if let EntryKind::Asks {
+            client: ClientId(1),
+            node,
+        } = entry
+        {
+            *node = NodeId(3);
+        }
+    }
+    assert_eq!(history.during(2, 2..40, &waits(2), None).verdict(), "valid");
+}
