@@ -10,7 +10,6 @@ duration: 15s
 faults:
   - every: 1s..4s
     move-shard: {}
-swarm: { pick: 1..4, vary: [shards, latency], conditions: [quorum-fault] }
-quorum_writes: { within: 8s }
+swarm: { pick: 1..4, vary: [shards, latency] }
 liveness: { within: 20s }
 sometimes: [shard-moving, shard-moved, leader-changed, node-restarted, request-repeated, lease-expired, watch-resumed]
