@@ -11,7 +11,7 @@ const LOAD: &str = "workloads: [register: { clients: 1, keys: 1, think: 200ms }]
 const RESTART: &str = "faults: [{ at: 1s, kill: { target: { role: b }, restart_after: 10ms } }]\n";
 
 /// A directory with the program `register.c`.
-pub struct Project(TempDir);
+pub struct Project(pub TempDir);
 
 impl Project {
     pub fn new() -> Project {

@@ -1,6 +1,9 @@
 //! Whole runs whose steps require or forbid events, and target the leaders of replica groups.
 
-use crate::{empty_runs::Project, support::parse};
+use crate::{
+    empty_runs::Project,
+    support::{expect_exit, parse, squall, text},
+};
 use squall_history::{EffectResult, EntryKind, History, NodeId, Observation, Party, Role};
 use squall_judge::{Verdict, check_history};
 use squall_run::{Pack, run};
@@ -202,10 +205,13 @@ fn the_steps_of_a_binary_assert_too() {
         "s.yaml",
         &format!("{START}steps: [kill: {{ target: {{ leader_of: 1 }} }}]"),
     );
-    project.expect(
-        "lint s.yaml --system system.yaml",
-        65,
-        &["does not report replica groups"],
+    let lint = ["lint", "s.yaml", "--system", "system.yaml"];
+    let output = squall(project.0.path(), &lint);
+    expect_exit(&output, 65);
+    let errors = text(&output.stderr);
+    assert!(
+        errors.contains("does not report replica groups"),
+        "{errors}"
     );
 }
 

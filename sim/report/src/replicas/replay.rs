@@ -40,6 +40,8 @@ pub(super) struct Change<'h> {
 pub(crate) struct Replicas<'h> {
     /// A name such as `group 2`. It is empty if the run has no other log.
     pub(crate) name: String,
+    /// The number of the replica group. It is 0 for a log that has none.
+    group: u64,
     pub(super) changes: Vec<Change<'h>>,
     /// The position of each node's latest change.
     latest: BTreeMap<NodeId, usize>,
@@ -63,6 +65,7 @@ pub(crate) fn replay(history: &[Entry]) -> Vec<Replicas<'_>> {
         };
         if let Observation::Group { group, saw } = saw {
             let replicas = logs.entry(format!("group {group}")).or_default();
+            replicas.group = *group;
             replicas.add(entry.t, *node, Source::Observed(saw));
             continue;
         }
@@ -77,7 +80,7 @@ pub(crate) fn replay(history: &[Entry]) -> Vec<Replicas<'_>> {
         let replicas = logs.entry(one_line(&reading.log, NAME_MAX)).or_default();
         replicas.add(reading.at, reading.node, Source::Read(reading));
     }
-    let has_groups = logs.contains_key("group 1");
+    let has_groups = logs.values().any(|replicas| replicas.group != 0);
     let named = |(name, replicas)| Replicas { name, ..replicas };
     let mut logs = Vec::from_iter(logs.into_iter().map(named));
     // The sort is stable, so this puts `group 10` after `group 9`.
@@ -105,7 +108,7 @@ impl<'h> Replicas<'h> {
 
     /// Returns whether this is the log of the replica group with this number.
     pub(super) fn is_group(&self, group: u64) -> bool {
-        self.name == format!("group {group}") || (group == 0 && self.name.is_empty())
+        self.group == group
     }
 
     /// Returns the positions of the changes at the time `at`.
