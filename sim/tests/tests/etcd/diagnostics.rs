@@ -1665,7 +1665,8 @@ fn corpus_covers_every_diagnostic_message() {
     // These describe an event that no run records, and a value in the reference manual.
     missing.retain(|m| !m.starts_with("steps.rs") && !m.ends_with("a list, each a step"));
     // These label random streams.
-    missing.retain(|m| !m.ends_with(": swarm param") && !m.ends_with(": varied param"));
+    let labels = [": swarm param", ": varied param", ": rounds param"];
+    missing.retain(|m| !labels.iter().any(|label| m.ends_with(label)));
     // This is the reason for a gap. sim/cli/tests/claims.rs tests it.
     missing.retain(|m| !m.contains("while clients wrote"));
     // This is a warning of commands. sim/cli/tests/container_life.rs tests it.

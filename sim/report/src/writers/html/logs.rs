@@ -82,7 +82,7 @@ pub(super) fn storyboard(board: &Storyboard, names: &NodeNames) -> Html {
                     " "
                     @if let Some(part) = frame.part { strong { (part.name()) } ": " }
                     @if let Some(node) = frame.node {
-                        b { (names.name(node)) } " " (names.apply(&frame.text))
+                        strong { (names.name(node)) } " " (names.apply(&frame.text))
                     }
                 }
                 div class="wide" tabindex="0" role="group" aria-label=(format!("Figure {letter}")) {
