@@ -58,7 +58,7 @@ fn the_logs_of_a_binary_are_drawn_from_what_its_invariants_capture() {
     }
     let page = fs::read_to_string(&project.files("report.html")[0]).unwrap();
     assert!(
-        page.contains("<b>n1</b> reports index 4 (term 4)"),
+        page.contains("<strong>n1</strong> reports index 4 (term 4)"),
         "{page}"
     );
 }
