@@ -6,6 +6,6 @@ source "$(dirname "$0")/../../lib.sh"
 fetch_etcd
 build_release
 .ci/serves-like-etcd "$squall" "$SQUALL_ETCD_34/etcd"
-.ci/gaps-like-etcd "$squall" "$SQUALL_ETCD_35/etcd" --every 7
+.ci/gaps-like-etcd "$squall" "$SQUALL_ETCD_35/etcd" --every 5
 "$squall" sweep scenarios/binaries/messages.yaml --system systems/etcd.yaml --node-binary "$SQUALL_ETCD_35/etcd" --count 20 \
   --no-regressions --reports "$work/reports"
