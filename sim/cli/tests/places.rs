@@ -156,7 +156,10 @@ fn faults_that_only_end_a_process_expose_one_bug_that_needs_a_kill() {
         0,
         &["needs a kill"],
     );
-    assert!(explained.lines().count() <= 20, "{explained}");
+    let (before, rest) = explained.split_once("The nodes' logs").unwrap();
+    let (figure, after) = rest.split_once("Each cell").unwrap();
+    let [before, figure, after] = [before, figure, after].map(|part| part.lines().count());
+    assert!(before + after <= 15 && figure <= 12, "{explained}");
 }
 
 #[test]

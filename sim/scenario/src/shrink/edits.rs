@@ -14,7 +14,7 @@ use crate::{
     target::{PlannedTarget, Target},
     workloads::{Script, ScriptOp, Workload},
 };
-use squall_history::NodeId;
+use squall_history::{NodeEvent, NodeId, calls::Callers};
 use std::collections::BTreeMap;
 
 /// Edits that simplify the cluster's settings. The first edit resets every setting except the
@@ -77,6 +77,17 @@ pub(super) fn to_candidate(edited: WrittenPlan) -> Option<Plan> {
     Plan::try_from(validated(edited).filter(|scenario| !lacks_probe(scenario))?).ok()
 }
 
+/// Returns whether something gives each name with `as` that the wait of a step selects.
+fn binds_awaited_names(plan: &WrittenPlan) -> bool {
+    let waits = plan.steps().into_iter().filter_map(|step| step.wait);
+    waits
+        .filter_map(|wait| NodeEvent::of(wait.event))
+        .all(|selected| match selected.on {
+            Callers::Named(name) => plan.binds(name),
+            _ => true,
+        })
+}
+
 /// Removes nodes that no longer exist from an edited plan's network zones. Returns the resulting
 /// plan, or `None` if the parser would reject it, since it could then be neither saved nor sent to a worker.
 pub(super) fn validated(mut candidate: WrittenPlan) -> Option<WrittenPlan> {
@@ -85,6 +96,7 @@ pub(super) fn validated(mut candidate: WrittenPlan) -> Option<WrittenPlan> {
     let fits = last_ops.max().is_none_or(|at| at < candidate.duration)
         && (candidate.warm_up.is_none() || !candidate.workloads.is_empty())
         && valid_faults(&candidate).iter().all(|is_valid| *is_valid)
+        && binds_awaited_names(&candidate)
         && faults_are_reachable(&candidate);
     let is_supported = match &candidate.profile.binary {
         Some(binary) => {

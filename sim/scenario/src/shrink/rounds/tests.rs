@@ -3,7 +3,8 @@
 use crate::{
     Plan, plan,
     shrink::{
-        FailingRun, Oracle, Steadier, shrink_run, step_edits::with_winners_pinned, with_plain_ids,
+        FailingRun, Oracle, Steadier, edits::to_candidate, shrink_run,
+        step_edits::with_winners_pinned, with_plain_ids,
     },
     testing::parse,
 };
@@ -126,4 +127,8 @@ fn only_a_node_that_wins_again_is_pinned() {
     ] {
         assert!(text.contains(step), "{text}");
     }
+    let mut pinned = with_winners_pinned(&plan, &history).unwrap();
+    assert!(to_candidate(pinned.clone()).is_some());
+    pinned.edit_steps(|step| step.bind = None);
+    assert!(to_candidate(pinned).is_none(), "a wait needs the name");
 }
