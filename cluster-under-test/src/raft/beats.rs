@@ -44,7 +44,7 @@ pub(super) trait PeerStatus {
     fn is_disk_full(&self) -> bool;
     /// Returns the member's work on entries and snapshots.
     fn activity(&self) -> &Activity;
-    /// Returns whether the member asks for the leadership.
+    /// Returns whether the member requests the leadership.
     fn wants_leadership(&self) -> bool;
 }
 

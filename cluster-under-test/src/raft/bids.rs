@@ -8,12 +8,12 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-/// The time until which this follower asks for the leadership of one group. Clones share the value.
+/// The time until which this follower requests the leadership of one group. Clones share the value.
 #[derive(Clone, Default)]
 pub(crate) struct OwnBid(Arc<Mutex<Option<(u64, LocalInstant)>>>);
 
 impl OwnBid {
-    /// Asks the leader of `term` for the leadership, until the given time.
+    /// Requests the leadership from the leader of `term`, until the given time.
     pub(crate) fn place(&self, term: u64, until: LocalInstant) {
         *self.0.lock().expect("mutex poisoned") = Some((term, until));
     }

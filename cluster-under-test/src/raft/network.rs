@@ -142,7 +142,7 @@ impl<E: Env> Connections<E> {
         self.beats(addr).has_space(group).await
     }
 
-    /// Returns the address of a follower that has asked for the leadership of `group` since
+    /// Returns the address of a follower that has requested the leadership of `group` since
     /// the last call.
     pub(crate) fn take_bid(&self, group: u64) -> Option<SocketAddr> {
         self.bids.take(group)

@@ -3,12 +3,12 @@
 //! Raft only requires that each leader reaches a majority. The services need more:
 //!
 //! * **Members must be able to connect to the leader,** to forward requests. A follower that receives
-//!   heartbeats but cannot connect asks for the leadership in its replies, if it reaches a quorum.
+//!   heartbeats but cannot connect requests the leadership in its replies, if it reaches a quorum.
 //! * **Group 0's leader must reach every other leader,** because it moves shards and deletes the keys
-//!   of expired leases. If it misses one, it asks each of its followers to take that group over. Any
+//!   of expired leases. If it misses one, it requests that each follower in turn take that group over. Any
 //!   two majorities intersect, so one of them can.
 //! * **A follower of group 0's leader must reach every other leader,** to serve locks and sessions.
-//!   If it misses one, it asks group 0's leader to take that group over.
+//!   If it misses one, it requests that group 0's leader take that group over.
 //!
 //! A sharded cluster is then available at the same members as one with a single group. Each step is
 //! an ordinary transfer of the leadership, so a wrong decision only costs time.
@@ -89,7 +89,7 @@ impl<E: Env> Replica<E> {
         2 * round_trip_timeout(self.election_timeout)
     }
 
-    /// Returns, once, whether a request could not be sent to a leader that has been heard since.
+    /// Returns, once, whether a request could not be sent to a leader that has been in contact since.
     fn take_unsent_request(&self) -> bool {
         let mut unsent = self.handover.unsent.lock().expect("mutex poisoned");
         unsent.take_if(|(term, at)| {
@@ -101,7 +101,7 @@ impl<E: Env> Replica<E> {
         heard_since.is_some()
     }
 
-    /// Asks for the leadership if a new connection to the leader fails, and this node could replace it.
+    /// Requests the leadership if a new connection to the leader fails, and this node could replace it.
     async fn bid_if_refused(self) {
         let (term, limit) = (
             self.log.vote_term(),
@@ -143,7 +143,7 @@ impl<E: Env> Replica<E> {
             if let Some(leader) = first.leader_hint()
                 && let Some(addr) = leader.addr
             {
-                // After a failure, this node asks again.
+                // After a failure, this node tries again.
                 _ = self.request_handover(addr, leader.id).await;
             }
             return;
@@ -165,7 +165,7 @@ impl<E: Env> Replica<E> {
         }
     }
 
-    /// Asks the member at `addr` to make member `to` the leader.
+    /// Requests that the member at `addr` make member `to` the leader.
     async fn request_handover(&self, addr: SocketAddr, to: u64) -> Result<(), Status> {
         let request = with_deadline(HandOverRequest { to }, self.handover_timeout());
         self.peer(addr).hand_over(request).await.map(drop)

@@ -1,4 +1,4 @@
-//! What a node tells its peers and clients about its state in a consensus protocol.
+//! The messages in which a node reports its state to peers and clients in a consensus protocol.
 
 use crate::NodeId;
 use serde::{Deserialize, Serialize};
@@ -40,12 +40,12 @@ pub enum ConsensusMessage {
         /// The end of the log that the candidate has claimed, unless that log is empty.
         last: Option<LogPosition>,
     },
-    /// A follower tells its leader that it stores the log up to an entry.
+    /// A follower reports to its leader that it stores the log up to an entry.
     Acknowledgement {
         /// The last entry that the follower acknowledges.
         last: LogPosition,
     },
-    /// A leader tells a follower that the log is committed up to an entry.
+    /// A leader announces to a follower that the log is committed up to an entry.
     Commit {
         /// The leader's term.
         term: u64,

@@ -38,7 +38,7 @@ pub struct LogSummary {
     pub readings: Vec<LogReading>,
 }
 
-/// What one match of an invariant's pattern shows of a node's replicated log.
+/// The state of a node's replicated log, according to one match of an invariant's pattern.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogReading {
     /// The time at which the node reported it.

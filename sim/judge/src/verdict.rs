@@ -24,7 +24,7 @@ pub struct Witness {
     /// For a linearizability violation, the partial linearizations that are consistent with every
     /// response before the violating one.
     pub surviving: Vec<PartialLinearization>,
-    /// The step of one node that broke the rule, if the checker can tell.
+    /// The step of one node that broke the rule, if the checker can identify it.
     pub blame: Option<Box<Blame>>,
 }
 

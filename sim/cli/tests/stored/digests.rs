@@ -65,7 +65,7 @@ impl SavedRun {
     }
 }
 
-/// What a plan with steps now leaves implied, or writes more briefly.
+/// The parts that a plan with steps leaves implied, or writes more briefly.
 const SHORTER: [(&str, &str); 4] = [
     ("duration: 31s\n", ""),
     ("ends_with_steps: true\n", ""),

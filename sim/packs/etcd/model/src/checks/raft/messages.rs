@@ -1,4 +1,4 @@
-//! Checks what nodes tell each other against the state that they have reported.
+//! Checks the nodes' messages against the state that they have reported.
 //!
 //! A commit index and a read index are checked when they are sent. Other messages may overtake the
 //! observations that justify them, so they are only suspects until an election or a commit goes wrong.
