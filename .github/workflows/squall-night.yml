@@ -53,9 +53,11 @@ jobs:
         with: { name: "part-${{ matrix.shard }}", path: parts/runs, if-no-files-found: error, overwrite: true, retention-days: 7 }
   merge:
     needs: [build, part]
-    if: ${{ !cancelled() && needs.build.result == 'success' }}
+    # This job also runs after a failure, because a skipped job would pass as a required check.
+    if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     timeout-minutes: 60
+    permissions: { actions: read, contents: read }
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with: { persist-credentials: false }
@@ -65,11 +67,34 @@ jobs:
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with: { pattern: part-*, path: parts }
       - uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        id: nights
         with:
           path: nights.jsonl
           key: squall-night-history-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: squall-night-history-
+      # GitHub evicts a cache after 7 days without use, or to make room. Artifacts last longer.
+      - name: Restore the history from the last artifact
+        if: steps.nights.outputs.cache-matched-key == ''
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: |
+          runs=$(gh run list --workflow "$GITHUB_WORKFLOW" --branch "$GITHUB_REF_NAME" --limit 100 \
+            --json databaseId,event --jq '.[] | select(.event == "schedule" or .event == "workflow_dispatch") | .databaseId')
+          for run in $runs; do
+            found=$(gh api "repos/$GH_REPO/actions/runs/$run/artifacts?name=merged" --jq '.artifacts[] | select(.expired | not) | .id')
+            [ -n "$found" ] || continue
+            gh run download "$run" --name merged --dir "$RUNNER_TEMP/$run"
+            # Only a run that updated the history has the page.
+            if [ -f "$RUNNER_TEMP/$run/nights.html" ]; then
+              cp "$RUNNER_TEMP/$run/nights.jsonl" nights.jsonl
+              exit 0
+            fi
+            rm -rf "${RUNNER_TEMP:?}/$run"
+          done
+          echo "::notice::No earlier run has a history to restore."
       - name: Restore marks
+        id: marks
         run: |
           # The nights come from the cache, and any marks from the repository.
           { grep -asv '^{"known"' nights.jsonl; git grep -h '^{"known"' HEAD -- nights.jsonl; } >nights.new || true
@@ -79,7 +104,7 @@ jobs:
           target/release/squall merge parts --reports merged --strict --junit junit.xml
       - name: Update the history
         id: history
-        if: ${{ !cancelled() }}
+        if: ${{ !cancelled() && steps.marks.outcome == 'success' }}
         run: |
           target/release/squall night add merged --issues issues --exit-zero
           target/release/squall night page

@@ -4,6 +4,7 @@
 //! Each scheduler is emulated from the generated file alone. `.ci/night` repeats the test on a real
 //! Slurm.
 
+mod caches;
 mod github;
 mod gitlab;
 mod init;
@@ -131,6 +132,15 @@ fn three_nights(site: &Site, defect: Defect, mut night: impl FnMut(u64) -> Outco
     }
 }
 
+/// Runs one night on GitHub. The second gets its history from the cache, and the third from the
+/// artifact of the second, which failed.
+fn night_on_github(github: &mut github::GitHub<'_>, number: u64) -> Outcome {
+    if number == 3 {
+        github.evict_caches();
+    }
+    github.run(number)
+}
+
 fn check(scheduler: &str, program: Program, defect: Defect) {
     let site = Site::new(program);
     commit_scenarios(&site, None);
@@ -140,10 +150,10 @@ fn check(scheduler: &str, program: Program, defect: Defect) {
         "slurm" => three_nights(&site, defect, |_| scripts::slurm(&site)),
         "github" => {
             let mut github = github::GitHub::new(&site, "squall-night.yml", "merged");
-            three_nights(&site, defect, |number| github.run(number));
+            three_nights(&site, defect, |number| night_on_github(&mut github, number));
         }
         "gitlab" => three_nights(&site, defect, |number| {
-            gitlab::pipeline(&site, number, "schedule").expect("a schedule starts the jobs")
+            gitlab::pipeline(&site, number, gitlab::NIGHTLY).expect("a schedule starts the jobs")
         }),
         "kubernetes" => three_nights(&site, defect, |number| {
             if program == Program::Installed {
@@ -200,7 +210,9 @@ fn full_three_nights_with_the_workflow_of_a_new_project() {
     let site = Site::new(Program::Harness);
     let mut github = github::GitHub::new(&site, "squall.yml", "reports");
     github.set_variable("SQUALL_NIGHTLY_SEEDS", &SEEDS.to_string());
-    three_nights(&site, Defect::UncaughtCanary, |number| github.run(number));
+    three_nights(&site, Defect::UncaughtCanary, |number| {
+        night_on_github(&mut github, number)
+    });
 }
 
 #[test]

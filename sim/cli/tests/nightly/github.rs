@@ -1,12 +1,36 @@
-//! Runs a scheduled GitHub workflow: its jobs, conditions, expressions, artifacts and caches. It
+//! Runs a GitHub workflow: its jobs, conditions, expressions, artifacts and caches. It
 //! panics on anything that it does not model.
 
 use super::site::{Files, Outcome, Site, collect, list, scalar, unpack};
 use serde_json::Value;
-use std::{collections::BTreeMap, path::Path};
+use std::{collections::BTreeMap, fs, path::Path};
 
 /// The values of expressions such as `github.run_id`.
 type Context = BTreeMap<String, String>;
+
+const DEFAULT_BRANCH: &str = "refs/heads/main";
+
+/// A fake `gh` script that serves the artifacts of earlier runs from `~/runs/ID/NAME`.
+const GH: &str = r#"#!/bin/bash
+set -eu
+: "${GH_TOKEN:?}" "${GH_REPO:?}"
+mkdir -p ~/runs
+cd ~/runs
+case "$1 $2" in
+  "run list") ls -rv ;;
+  "api repos/$GH_REPO/actions/runs/"*) run=${2#*/runs/}; find "${run%%/*}" -maxdepth 1 -name "${2#*name=}" ;;
+  "run download") cp -R "$3/$5" "$7" ;;
+  *) echo "unexpected command: gh $*" >&2; exit 99 ;;
+esac
+"#;
+
+/// An entry of the repository's cache.
+struct Cache {
+    /// The ref of the run that saved the entry.
+    scope: String,
+    key: String,
+    files: Files,
+}
 
 pub struct GitHub<'s> {
     site: &'s Site,
@@ -15,7 +39,7 @@ pub struct GitHub<'s> {
     reports: &'static str,
     variables: Context,
     /// The entries of the repository's cache, oldest first.
-    caches: Vec<(String, Files)>,
+    caches: Vec<Cache>,
     artifacts: BTreeMap<String, Files>,
     /// The shard, if any, whose runner is lost before it runs its first step.
     pub lost_shard: Option<&'static str>,
@@ -49,6 +73,9 @@ fn evaluate(expression: &str, context: &Context) -> String {
             expression.trim_matches('\'').to_string()
         }
         _ if expression.starts_with("inputs.") => String::new(),
+        _ if expression.contains(".outputs.") => {
+            context.get(expression).cloned().unwrap_or_default()
+        }
         _ => context
             .get(expression)
             .unwrap_or_else(|| panic!("unknown expression {expression}"))
@@ -79,6 +106,7 @@ fn should_run(condition: &Value, has_succeeded: bool, context: &Context) -> bool
 
 impl<'s> GitHub<'s> {
     pub fn new(site: &'s Site, workflow: &'static str, reports: &'static str) -> GitHub<'s> {
+        site.install("home/.cargo/bin/gh", GH);
         GitHub {
             site,
             workflow,
@@ -95,22 +123,38 @@ impl<'s> GitHub<'s> {
             .insert(format!("vars.{name}"), value.to_string());
     }
 
-    /// Runs the workflow. The outcome has the exit code of the last job's first failing step.
+    pub fn evict_caches(&mut self) {
+        self.caches.clear();
+    }
+
+    /// Runs the workflow on its schedule.
     pub fn run(&mut self, run_id: u64) -> Outcome {
+        self.run_on("schedule", run_id)
+    }
+
+    /// Runs the workflow for `event`, on the default branch or in a new pull request. The outcome
+    /// has the exit code of the last job's first failing step.
+    pub fn run_on(&mut self, event: &str, run_id: u64) -> Outcome {
         let workflow = self
             .site
             .documents(&format!(".github/workflows/{}", self.workflow))
             .remove(0);
         assert!(
-            workflow["on"]["schedule"][0]["cron"].is_string(),
-            "the workflow has no schedule"
+            workflow["on"].get(event).is_some(),
+            "{event} does not start the workflow"
         );
+        let git_ref = match event {
+            "pull_request" => format!("refs/pull/{run_id}/merge"),
+            _ => DEFAULT_BRANCH.to_string(),
+        };
         self.artifacts.clear();
         let mut context = self.variables.clone();
         for (name, value) in [
             ("run_id", run_id.to_string().as_str()),
             ("run_attempt", "1"),
-            ("event_name", "schedule"),
+            ("event_name", event),
+            ("ref", git_ref.as_str()),
+            ("repository", "team/project"),
         ] {
             context.insert(format!("github.{name}"), value.to_string());
         }
@@ -172,6 +216,12 @@ impl<'s> GitHub<'s> {
             }
             context.insert(format!("needs.{name}.result"), result.to_string());
         }
+        for (name, files) in &self.artifacts {
+            unpack(
+                files,
+                &self.site.path(&format!("home/runs/{run_id}/{name}")),
+            );
+        }
         let download = self.site.fresh_directory();
         unpack(
             self.artifacts.get(self.reports).unwrap_or(&Files::new()),
@@ -186,8 +236,13 @@ impl<'s> GitHub<'s> {
 
     fn job(&mut self, name: &str, job: &Value, mut context: Context) -> i32 {
         let (dir, mut exit) = (self.site.fresh_directory(), 0);
+        // The workflows use the token only to read earlier runs.
+        if job["permissions"]["actions"] == "read" {
+            context.insert("github.token".to_string(), "token".to_string());
+        }
         for step in list(&job["steps"]) {
             let mut outcome = "skipped";
+            let mut outputs = Context::new();
             if should_run(&step["if"], exit == 0, &context) {
                 let code = match step["uses"].as_str() {
                     Some(action) => {
@@ -200,6 +255,8 @@ impl<'s> GitHub<'s> {
                             action.split_once('@').unwrap().0,
                             &with.collect(),
                             &dir,
+                            &context["github.ref"],
+                            &mut outputs,
                         ))
                     }
                     None => {
@@ -210,29 +267,47 @@ impl<'s> GitHub<'s> {
                         shell
                             .env("GITHUB_ACTIONS", "true")
                             .env("GITHUB_STEP_SUMMARY", dir.with_extension("summary"));
+                        let temp = self.site.fresh_directory();
+                        shell
+                            .env("RUNNER_TEMP", &temp)
+                            .env("GITHUB_OUTPUT", temp.join("output"));
                         shell.envs(
-                            job["env"]
-                                .as_object()
+                            [&job["env"], &step["env"]]
                                 .into_iter()
+                                .filter_map(Value::as_object)
                                 .flatten()
                                 .map(|(key, value)| (key, interpolate(value, &context))),
                         );
-                        self.site.execute(name, &mut shell)
+                        let code = self.site.execute(name, &mut shell);
+                        let written = fs::read_to_string(temp.join("output")).unwrap_or_default();
+                        for line in written.lines() {
+                            let (key, value) = line.split_once('=').unwrap();
+                            outputs.insert(key.to_string(), value.to_string());
+                        }
+                        code
                     }
                 };
                 outcome = if code == 0 { "success" } else { "failure" };
                 exit = if exit == 0 { code } else { exit };
             }
-            context.insert(
-                format!("steps.{}.outcome", scalar(&step["id"])),
-                outcome.to_string(),
-            );
+            let id = scalar(&step["id"]);
+            context.insert(format!("steps.{id}.outcome"), outcome.to_string());
+            for (key, value) in outputs {
+                context.insert(format!("steps.{id}.outputs.{key}"), value);
+            }
         }
         exit
     }
 
     /// Runs an action, and returns whether it succeeded.
-    fn action(&mut self, action: &str, with: &Context, dir: &Path) -> bool {
+    fn action(
+        &mut self,
+        action: &str,
+        with: &Context,
+        dir: &Path,
+        git_ref: &str,
+        outputs: &mut Context,
+    ) -> bool {
         let paths = || with["path"].lines().map(str::to_string).collect::<Vec<_>>();
         match action {
             "actions/checkout" => self.site.clone_into(dir),
@@ -290,19 +365,32 @@ impl<'s> GitHub<'s> {
                 return !found.is_empty() || with.contains_key("pattern");
             }
             "actions/cache/restore" => {
-                let newest =
-                    |prefix: &String| self.caches.iter().rfind(|(key, _)| key.starts_with(prefix));
-                if let Some((_, files)) =
-                    newest(&with["key"]).or_else(|| newest(&with["restore-keys"]))
+                let newest = |prefix: &String| {
+                    self.caches.iter().rfind(|cache| {
+                        (cache.scope == git_ref || cache.scope == DEFAULT_BRANCH)
+                            && cache.key.starts_with(prefix.as_str())
+                    })
+                };
+                if let Some(cache) =
+                    newest(&with["key"]).or_else(|| newest(with.get("restore-keys")?))
                 {
-                    unpack(files, dir);
+                    unpack(&cache.files, dir);
+                    let is_hit = cache.key == with["key"];
+                    outputs.insert("cache-hit".to_string(), is_hit.to_string());
+                    outputs.insert("cache-matched-key".to_string(), cache.key.clone());
                 }
             }
             // An entry cannot be changed once it is saved.
-            "actions/cache/save" if self.caches.iter().any(|(key, _)| *key == with["key"]) => {}
-            "actions/cache/save" => self
-                .caches
-                .push((with["key"].clone(), collect(dir, &paths()))),
+            "actions/cache/save"
+                if self
+                    .caches
+                    .iter()
+                    .any(|cache| cache.scope == git_ref && cache.key == with["key"]) => {}
+            "actions/cache/save" => self.caches.push(Cache {
+                scope: git_ref.to_string(),
+                key: with["key"].clone(),
+                files: collect(dir, &paths()),
+            }),
             _ => panic!("unknown action {action}"),
         }
         true

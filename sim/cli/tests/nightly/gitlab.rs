@@ -2,14 +2,46 @@
 
 use super::site::{Files, Outcome, Site, collect, list, scalar, unpack};
 use serde_json::Value;
-use std::{collections::BTreeMap, fs, os::unix::fs::PermissionsExt as _};
+use std::{collections::BTreeMap, fs, os::unix::fs::PermissionsExt as _, path::Path};
+
+/// The event that starts a pipeline.
+#[derive(Clone, Copy)]
+pub enum Trigger {
+    Push,
+    MergeRequest,
+    /// The schedule with this description.
+    Schedule(&'static str),
+}
+
+/// The schedule that the nightly job's instructions ask for.
+pub const NIGHTLY: Trigger = Trigger::Schedule("squall-night");
+
+impl Trigger {
+    fn variable(self, name: &str) -> &'static str {
+        match (name, self) {
+            ("$CI_PIPELINE_SOURCE", Trigger::Push) => "push",
+            ("$CI_PIPELINE_SOURCE", Trigger::MergeRequest) => "merge_request_event",
+            ("$CI_PIPELINE_SOURCE", Trigger::Schedule(_)) => "schedule",
+            ("$CI_PIPELINE_SCHEDULE_DESCRIPTION", Trigger::Schedule(text)) => text,
+            ("$CI_PIPELINE_SCHEDULE_DESCRIPTION", _) => "",
+            _ => panic!("unknown variable {name}"),
+        }
+    }
+}
 
 /// Returns the jobs of the project in the order of the default stages, with `extends` resolved.
 pub fn jobs(site: &Site) -> Vec<(String, Value)> {
     let main = site.documents(".gitlab-ci.yml").remove(0);
-    let file = site
-        .documents(&scalar(&main["include"][0]["local"]))
-        .remove(0);
+    let pattern = scalar(&main["include"][0]["local"]);
+    let (prefix, suffix) = pattern.split_once('*').unwrap();
+    let mut included = serde_json::Map::new();
+    for entry in fs::read_dir(&site.project).unwrap() {
+        let name = entry.unwrap().file_name().into_string().unwrap();
+        if name.starts_with(prefix) && name.ends_with(suffix) {
+            included.extend(site.documents(&name)[0].as_object().unwrap().clone());
+        }
+    }
+    let file = Value::Object(included);
     let resolve = |(name, job): (&String, &Value)| {
         let mut keys = file[scalar(&job["extends"])]
             .as_object()
@@ -34,15 +66,14 @@ pub fn jobs(site: &Site) -> Vec<(String, Value)> {
     jobs
 }
 
-/// Returns the `when` value of the job's first rule that matches `source`, the event that triggered
-/// the pipeline, or `None` if no rule matches. A job without rules runs in every pipeline.
-fn when(job: &Value, source: &str) -> Option<String> {
+/// Returns the `when` value of the job's first rule that matches `trigger`, or `None` if no rule
+/// matches. A job without rules runs in every pipeline.
+pub fn when(job: &Value, trigger: Trigger) -> Option<String> {
     let matches = |rule: &&Value| {
-        scalar(&rule["if"])
-            .strip_prefix("$CI_PIPELINE_SOURCE == ")
-            .unwrap()
-            .trim_matches('"')
-            == source
+        scalar(&rule["if"]).split(" && ").all(|comparison| {
+            let (name, value) = comparison.split_once(" == ").unwrap();
+            trigger.variable(name) == value.trim_matches('"')
+        })
     };
     let rule = job["rules"]
         .as_array()
@@ -50,12 +81,20 @@ fn when(job: &Value, source: &str) -> Option<String> {
     Some(rule["when"].as_str().unwrap_or("on_success").to_string())
 }
 
+/// Like [`unpack`], but scripts are executable, because GitLab's archives keep permissions.
+fn extract(files: &Files, dir: &Path) {
+    unpack(files, dir);
+    for (file, _) in files.iter().filter(|(_, bytes)| bytes.starts_with(b"#!")) {
+        fs::set_permissions(dir.join(file), fs::Permissions::from_mode(0o755)).unwrap();
+    }
+}
+
 /// Runs a pipeline. Returns the outcome of its last job, or `None` if it has no jobs.
-pub fn pipeline(site: &Site, id: u64, source: &str) -> Option<Outcome> {
+pub fn pipeline(site: &Site, id: u64, trigger: Trigger) -> Option<Outcome> {
     let mut artifacts: BTreeMap<String, Files> = BTreeMap::new();
     let (mut has_failed, mut outcome) = (false, None);
     for (name, job) in jobs(site) {
-        if when(&job, source).is_none_or(|when| has_failed && when != "always") {
+        if when(&job, trigger).is_none_or(|when| has_failed && when != "always") {
             continue;
         }
         assert_eq!(job["image"], "rust:1", "{name} needs cargo and git");
@@ -73,14 +112,9 @@ pub fn pipeline(site: &Site, id: u64, source: &str) -> Option<Outcome> {
             site.clone_into(&dir);
             let cache = site.path("cache").join(scalar(&job["cache"]["key"]));
             let paths = |of: &Value| list(&of["paths"]).iter().map(scalar).collect::<Vec<_>>();
-            unpack(&collect(&cache, &paths(&job["cache"])), &dir);
+            extract(&collect(&cache, &paths(&job["cache"])), &dir);
             for need in list(job.get("dependencies").unwrap_or(&job["needs"])) {
-                let files = &artifacts[&scalar(&need)];
-                unpack(files, &dir);
-                // GitLab's archives keep permissions.
-                for (file, _) in files.iter().filter(|(_, bytes)| bytes.starts_with(b"#!")) {
-                    fs::set_permissions(dir.join(file), fs::Permissions::from_mode(0o755)).unwrap();
-                }
+                extract(&artifacts[&scalar(&need)], &dir);
             }
             let script: Vec<String> = list(&job["script"]).iter().map(scalar).collect();
             let mut shell = site.command("bash", &dir);

@@ -2,7 +2,7 @@
 //! workflow committed in this repository is up to date.
 
 use super::{
-    gitlab,
+    gitlab::{self, Trigger},
     site::{Program, Site},
 };
 use crate::support::{expect_exit, files_below, quick, squall, text};
@@ -136,13 +136,52 @@ fn a_job_unpacks_a_release_that_has_the_stated_hash() {
 fn gitlab_jobs_ignore_pushes_and_stay_within_its_limits() {
     let site = site(Program::Checkout);
     expect_exit(&init(&site, "--scheduler gitlab --tasks 200"), 0);
-    assert!(gitlab::pipeline(&site, 1, "push").is_none());
+    assert!(gitlab::pipeline(&site, 1, Trigger::Push).is_none());
     let jobs = gitlab::jobs(&site);
     assert_eq!(jobs[1].1["parallel"], 200);
     assert!(
         jobs[2].1["needs"].is_null(),
         "`needs` is limited to 50 jobs"
     );
+}
+
+#[test]
+fn each_gitlab_trigger_starts_only_its_own_jobs() {
+    let site = site(Program::Checkout);
+    for mode in ["night", "soak", "pr"] {
+        let args = format!("--scheduler gitlab --mode {mode}");
+        expect_exit(&init(&site, &args), 0);
+    }
+    let jobs = gitlab::jobs(&site);
+    let started = |trigger: Trigger| -> Vec<String> {
+        jobs.iter()
+            .filter(|(_, job)| gitlab::when(job, trigger).is_some())
+            .map(|(name, _)| name.clone())
+            .collect()
+    };
+    for (trigger, mode) in [
+        (gitlab::NIGHTLY, "night"),
+        (Trigger::Schedule("squall-soak"), "soak"),
+        (Trigger::MergeRequest, "pr"),
+    ] {
+        let expected = ["-build", "", "-merge"].map(|step| format!("squall-{mode}{step}"));
+        assert_eq!(started(trigger), expected);
+    }
+    assert!(started(Trigger::Schedule("Update dependencies")).is_empty());
+}
+
+#[test]
+fn a_weekly_script_does_not_share_its_reports_with_the_nightly_one() {
+    let site = site(Program::Installed);
+    expect_exit(&init(&site, "--scheduler cron --mode soak --count 1"), 0);
+    let mut script = site.command("bash", &site.project);
+    let exit = site.execute("soak", script.arg("squall-soak.sh"));
+    assert_eq!(exit, 0, "{}", site.take_log());
+    assert_eq!(site.read("nights.jsonl").lines().count(), 1);
+    for name in ["latest", "junit.xml"] {
+        assert!(site.project.join("reports/soak").join(name).exists());
+        assert!(!site.project.join("reports").join(name).exists());
+    }
 }
 
 #[test]

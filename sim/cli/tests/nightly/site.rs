@@ -49,6 +49,7 @@ case "${RUSTFLAGS-unset}: $*" in
     ls harness/Cargo.toml harness/.cargo/config.toml; program=harness/target/release/harness ;;
   *) echo "unexpected command: cargo $*" >&2; exit 101 ;;
 esac
+if [ -e "$program" ]; then echo "Reusing the cached build"; else echo "Compiling squall"; fi
 mkdir -p "${program%/*}"
 cp "$HOME/built" "$program"
 "#;
@@ -75,6 +76,7 @@ impl Site {
         };
         fs::create_dir(&site.project).unwrap();
         site.install("home/.cargo/bin/cargo", CARGO);
+        site.install("home/.cargo/bin/rustc", "#!/bin/sh\necho rustc 1\n");
         site.install(
             "home/built",
             &format!(

@@ -67,7 +67,7 @@ fn run(site: &Site, scheduler: &str, extra: &[&str]) -> Outcome {
         "cron" => scripts::cron(site),
         "slurm" => scripts::slurm(site),
         "github" => github::GitHub::new(site, "squall-night.yml", "merged").run(1),
-        "gitlab" => gitlab::pipeline(site, 1, "schedule").unwrap(),
+        "gitlab" => gitlab::pipeline(site, 1, gitlab::NIGHTLY).unwrap(),
         _ => kubernetes::job(site, 1),
     }
 }

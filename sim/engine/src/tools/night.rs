@@ -14,6 +14,7 @@
 //! }
 //! ```
 
+mod cache;
 mod drafts;
 mod error;
 mod history;

@@ -1,6 +1,7 @@
 //! Generates the job files that make a scheduler run sweeps.
 
 use super::{
+    cache,
     error::NightError,
     kubernetes,
     options::{JobExtras, JobKind, JobOptions, JobValue, Scheduler},
@@ -83,6 +84,7 @@ pub fn generate_job(
         None => Setup::choose(options, host, on_warning)?,
     };
     let mut values = options.template_values(&setup, &scenarios, extras)?;
+    values.extend(cache::values(&setup, options.kind));
     values.extend(service::steps(options, extras, host, on_warning)?);
     let present = Vec::from_iter(scenarios.iter().filter(|path| path.exists()).cloned());
     let can_validate = setup.is_this_program || service::system_file().is_some();
@@ -112,8 +114,9 @@ fn write_job(options: &JobOptions, values: &Values) -> Result<GeneratedJob, Erro
     }
     let gitlab_main = options.out.join(GITLAB_MAIN_FILE);
     if scheduler == Scheduler::Gitlab && !gitlab_main.exists() {
-        let include = format!("include:\n  - local: squall-{mode}.gitlab-ci.yml\n");
-        files.push((gitlab_main, include));
+        // The wildcard also covers the jobs of other modes that are generated later.
+        let include = "include:\n  - local: squall-*.gitlab-ci.yml\n";
+        files.push((gitlab_main, include.to_string()));
     }
     squall_input::atomic::write_all(files.iter().map(|(path, text)| (&**path, &**text)))
         .map_err(|(path, error)| Error::io(path)(error))?;
@@ -184,6 +187,16 @@ impl JobKind {
             JobKind::PullRequest => "pr",
             JobKind::Nightly => "night",
             JobKind::Soak => "soak",
+        }
+    }
+
+    /// Returns the reports directory of a script for cron. Jobs of different kinds may run at the
+    /// same time, and each needs its own `latest`.
+    fn reports(self) -> &'static str {
+        match self {
+            JobKind::PullRequest => "reports/pr",
+            JobKind::Nightly => "reports",
+            JobKind::Soak => "reports/soak",
         }
     }
 
@@ -303,6 +316,7 @@ impl JobOptions {
             ("MODE", self.kind.name().to_string()),
             ("SCHEDULED", flag(self.kind != JobKind::PullRequest)),
             ("SCHEDULE", self.kind.schedule().to_string()),
+            ("REPORTS", self.kind.reports().to_string()),
             ("UP", up),
             ("OUT", out),
             ("TOOLCHAIN", setup.local_toolchain()),

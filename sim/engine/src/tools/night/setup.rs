@@ -19,7 +19,7 @@ use std::{
 
 /// The directory into which a job installs Squall. Its name has no leading dot because GitHub's
 /// artifacts omit hidden files.
-const INSTALL_ROOT: &str = "squall-install";
+pub(super) const INSTALL_ROOT: &str = "squall-install";
 
 /// The environment in which a job runs.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -46,6 +46,10 @@ pub(super) struct Setup {
     /// True if `build` needs the project's sources.
     pub(super) needs_sources: bool,
     needs_cargo: bool,
+    /// True if `build` installs a fixed commit, so that its result can be reused.
+    pub(super) is_pinned: bool,
+    /// Cargo's output directory if `build` compiles the project, and otherwise empty.
+    pub(super) release_dir: &'static str,
     /// True if the job runs the same program as the current process, so that the job's scenarios
     /// can be validated here.
     pub(super) is_this_program: bool,
@@ -104,6 +108,7 @@ impl Setup {
                 build: project.build.to_string(),
                 needs_sources: true,
                 needs_cargo: true,
+                release_dir: project.release_dir,
                 artifact,
                 ..Setup::existing(&binary, is_this_program)
             });
@@ -170,8 +175,13 @@ impl Setup {
         // This also removes credentials, which do not belong in a committed file.
         let url = squall_build::portable_url(&remote)
             .ok_or_else(|| NightError::InvalidGitUrl(url.to_string()))?;
+        // Git abbreviates a hash to at least 7 digits by default.
+        let is_pinned = commit.len() >= 7 && commit.bytes().all(|b| b.is_ascii_hexdigit());
         if host == Host::Remote {
             warn_if_local(&url, "--git", on_warning);
+            if !is_pinned {
+                on_warning(NightWarning::CommitNotPinned(commit.to_string()));
+            }
         }
         let url = CommandLine::quote(url);
         let commit = CommandLine::quote(commit);
@@ -181,6 +191,7 @@ impl Setup {
                  --git {url} --rev {commit} squall"
             ),
             needs_cargo: true,
+            is_pinned,
             ..Setup::in_install_root(is_squall)
         })
     }

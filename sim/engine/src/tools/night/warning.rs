@@ -35,6 +35,12 @@ pub enum NightWarning {
         /// The command-line flag that selects a different repository.
         flag: &'static str,
     },
+    /// The job installs this tag or other reference, whose commit can change.
+    #[error(
+        "`{0}` is not a commit hash, so every run compiles Squall again. Pass --rev with a hash \
+         to let the job cache it"
+    )]
+    CommitNotPinned(String),
     /// The job runs the named program, but neither builds nor installs it.
     #[error("the job does not install `{0}`, so that program must already be on the runner's PATH")]
     BinaryNotInstalled(String),

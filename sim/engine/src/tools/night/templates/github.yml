@@ -9,12 +9,20 @@
 # Each run takes up to @RUNNER_MINUTES@ runner-minutes for its sweeps, which may be billed. For less, generate
 # the job again with a smaller `--tasks` or `--budget`.
 # The `merge` job gives the result, and uploads the reports as the artifact `merged`.
+%if WARMS_CACHE
+# Pull requests share only the cache of their base or default branch, so a push to main or master fills it.
+# If your default branch has another name, add it under `push`.
+%end
 name: squall @MODE@
 on:
 %if SCHEDULED
   schedule: [{ cron: "@SCHEDULE@" }]
 %else
   pull_request:
+%end
+%if WARMS_CACHE
+  push:
+    branches: [main, master]
 %end
   workflow_dispatch:
     inputs:
@@ -34,15 +42,46 @@ jobs:
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with: { persist-credentials: false }
+%if CACHE_DIR
+      - name: Choose the cache
+        id: choose
+        run: |
+          echo "key=@CACHE_KEY@-$RUNNER_ARCH" >>"$GITHUB_OUTPUT"
+      - uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        id: cache
+        with:
+          path: @CACHE_DIR@
+          key: ${{ steps.choose.outputs.key }}
+%end
       - name: Build
+%if PINNED
+        if: steps.cache.outputs.cache-hit != 'true'
+%else
+%if WARMS_CACHE
+        if: steps.cache.outputs.cache-hit != 'true' || github.event_name != 'push'
+%end
+%end
         run: |
           @BUILD@
+%if CACHE_DIR
+      - uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        if: steps.cache.outputs.cache-hit != 'true'
+        with:
+          path: @CACHE_DIR@
+          key: ${{ steps.choose.outputs.key }}
+%end
       - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+%if WARMS_CACHE
+        if: github.event_name != 'push'
+%end
         with: { name: program, path: @ARTIFACT@, if-no-files-found: error, overwrite: true, retention-days: 7 }
 %end
   part:
 %if BUILD
     needs: build
+%end
+%if WARMS_CACHE
+    if: github.event_name != 'push'
 %end
     runs-on: ubuntu-24.04
     timeout-minutes: @MINUTES@
@@ -81,13 +120,20 @@ jobs:
   merge:
 %if BUILD
     needs: [build, part]
-    if: ${{ !cancelled() && needs.build.result == 'success' }}
 %else
     needs: part
+%end
+    # This job also runs after a failure, because a skipped job would pass as a required check.
+%if WARMS_CACHE
+    if: ${{ !cancelled() && github.event_name != 'push' }}
+%else
     if: ${{ !cancelled() }}
 %end
     runs-on: ubuntu-24.04
     timeout-minutes: @STEP_MINUTES@
+%if SCHEDULED
+    permissions: { actions: read, contents: read }
+%end
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with: { persist-credentials: false }
@@ -100,11 +146,34 @@ jobs:
         with: { pattern: part-*, path: parts }
 %if SCHEDULED
       - uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        id: nights
         with:
           path: nights.jsonl
           key: squall-@MODE@-history-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: squall-@MODE@-history-
+      # GitHub evicts a cache after 7 days without use, or to make room. Artifacts last longer.
+      - name: Restore the history from the last artifact
+        if: steps.nights.outputs.cache-matched-key == ''
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: |
+          runs=$(gh run list --workflow "$GITHUB_WORKFLOW" --branch "$GITHUB_REF_NAME" --limit 100 \
+            --json databaseId,event --jq '.[] | select(.event == "schedule" or .event == "workflow_dispatch") | .databaseId')
+          for run in $runs; do
+            found=$(gh api "repos/$GH_REPO/actions/runs/$run/artifacts?name=merged" --jq '.artifacts[] | select(.expired | not) | .id')
+            [ -n "$found" ] || continue
+            gh run download "$run" --name merged --dir "$RUNNER_TEMP/$run"
+            # Only a run that updated the history has the page.
+            if [ -f "$RUNNER_TEMP/$run/nights.html" ]; then
+              cp "$RUNNER_TEMP/$run/nights.jsonl" nights.jsonl
+              exit 0
+            fi
+            rm -rf "${RUNNER_TEMP:?}/$run"
+          done
+          echo "::notice::No earlier run has a history to restore."
       - name: Restore marks
+        id: marks
         run: |
           @RESTORE_MARKS@
 %end
@@ -115,7 +184,7 @@ jobs:
 %if SCHEDULED
       - name: Update the history
         id: history
-        if: ${{ !cancelled() }}
+        if: ${{ !cancelled() && steps.marks.outcome == 'success' }}
         run: |
           @SET_PATH@
           @PROGRAM@ night add merged --issues issues --exit-zero

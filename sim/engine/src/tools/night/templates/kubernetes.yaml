@@ -92,7 +92,20 @@ spec:
                     rm -rf "$run/project"
                     cp -R . "$run/project"
 %if BUILD
-                    @BUILD@
+%if CACHE_DIR
+                    cache=$VOLUME/cache/@CACHE_KEY@.tar
+                    mkdir -p "$VOLUME/cache"
+                    touch -c "$cache"
+                    find "$VOLUME/cache" -type f -mtime +14 -delete
+                    if [ -e "$cache" ]; then tar -xf "$cache"; fi
+%end
+                    @CACHED_BUILD@
+%if CACHE_DIR
+                    if [ ! -e "$cache" ]; then
+                      tar -cf "$cache.$JOB_UID" @CACHE_DIR@
+                      mv "$cache.$JOB_UID" "$cache"
+                    fi
+%end
                     mkdir -p "$run/project/@ARTIFACT_DIR@"
                     cp @ARTIFACT@ "$run/project/@ARTIFACT@"
 %end
