@@ -61,10 +61,14 @@ pub enum Error {
     InvalidPreparation(String),
     /// The database of `--database` is not installed.
     #[error(
-        "--database: no PostgreSQL server is installed. Install the package `postgresql`, or \
-        put its `initdb` in PATH"
+        "--database: no {server} server is installed. Install it, or put its `{program}` in PATH"
     )]
-    NoDatabase,
+    NoDatabase {
+        /// The name of the database.
+        server: &'static str,
+        /// The program that was not found.
+        program: &'static str,
+    },
     /// A path that a system file must contain is not valid UTF-8.
     #[error("{} is not valid UTF-8, so a system file cannot name it. Rename it", .0.display())]
     NotUnicode(PathBuf),

@@ -17,10 +17,12 @@ mod template;
 pub use binary::{
     Service,
     backing::Backing,
+    clients::usual_port,
     compose::{ComposeDraft, ComposeSystem, path_from},
     create_for_binary,
     database::Database,
     own_server::OwnServer,
+    system_file_for,
 };
 pub use error::Error;
 pub use harness::create;

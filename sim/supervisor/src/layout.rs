@@ -3,7 +3,7 @@
 use crate::{
     container::{HostedVolume, VolumeKind, VolumeMount},
     host,
-    program::{DATA_DIR, INSTALL_DIR, PROJECT_DIR, Program, Project},
+    program::{COMMAND_DIR, DATA_DIR, INSTALL_DIR, PROJECT_DIR, Program, Project},
 };
 use squall_machine::VOLUMES_DIR;
 use std::{
@@ -75,6 +75,38 @@ fn given_mounts(program: &Program) -> impl Iterator<Item = (String, &Path)> {
     own.chain(project).chain(seeds)
 }
 
+/// The host's files around an executable, and the place at which its program sees them.
+#[non_exhaustive]
+pub struct Installation {
+    /// The mount point, and the host's directory.
+    pub mount: (String, PathBuf),
+    /// The path at which the program sees the directory of its executable.
+    pub bin: String,
+    executable: PathBuf,
+}
+
+impl Installation {
+    /// Describes the installation of the host's `executable` at `place`, as for [`INSTALL_DIR`].
+    pub fn of(executable: &Path, place: &str) -> Installation {
+        let executable = installed_path(executable).unwrap_or_else(|| executable.into());
+        let dir = executable.parent().unwrap_or(Path::new("/"));
+        let (mount, bin) = match (dir.file_name().and_then(|name| name.to_str()), dir.parent()) {
+            (Some(bin @ ("bin" | "sbin")), Some(prefix)) => ((place.into(), prefix.into()), bin),
+            _ => ((format!("{place}/bin"), dir.into()), "bin"),
+        };
+        Installation {
+            bin: format!("{place}/{bin}"),
+            mount,
+            executable,
+        }
+    }
+
+    /// Returns the host's directory that has the executable.
+    pub fn dir(&self) -> &Path {
+        self.executable.parent().unwrap_or(Path::new("/"))
+    }
+}
+
 pub(crate) struct Layout {
     /// True if the program sees only the files that it names.
     pub(crate) has_image: bool,
@@ -100,16 +132,15 @@ impl Layout {
                     .collect(),
             };
         }
-        let real = installed_path(&program.executable);
-        let real = real.as_deref().unwrap_or(&program.executable);
-        let dir = real.parent().unwrap_or(Path::new("/"));
-        let (installation, bin) =
-            match (dir.file_name().and_then(|name| name.to_str()), dir.parent()) {
-                (Some(bin @ ("bin" | "sbin")), Some(prefix)) => {
-                    ((INSTALL_DIR.to_string(), prefix), bin)
-                }
-                _ => ((format!("{INSTALL_DIR}/bin"), dir), "bin"),
-            };
+        let is_taken = |(at, _): &(String, _)| matches!(below(at, INSTALL_DIR), Some("" | "bin"));
+        let place = if program.mounts.iter().any(is_taken) {
+            COMMAND_DIR
+        } else {
+            INSTALL_DIR
+        };
+        let own = Installation::of(&program.executable, place);
+        let (real, dir, bin) = (&*own.executable, own.dir(), &own.bin);
+        let installation = (own.mount.0.clone(), own.mount.1.as_path());
         let tls = TLS_FILES
             .into_iter()
             .filter(|path| host::exists(path.as_ref()));
@@ -117,7 +148,7 @@ impl Layout {
         let system = system.map(|path| (path.to_string(), Path::new(path)));
         let mounts = system.chain([installation]).chain(given_mounts(program));
         let name = real.file_name().unwrap_or_default().to_string_lossy();
-        let executable = format!("{INSTALL_DIR}/{bin}/{name}");
+        let executable = format!("{bin}/{name}");
         let mut layout = Layout {
             has_image: false,
             command: executable.clone(),
@@ -125,7 +156,7 @@ impl Layout {
             mounts: mounts.map(|(at, path)| (at, path.to_path_buf())).collect(),
         };
         let link = program.executable.file_name().unwrap_or_default();
-        let command = format!("{INSTALL_DIR}/{bin}/{}", link.to_string_lossy());
+        let command = format!("{bin}/{}", link.to_string_lossy());
         match host::canonicalize(&dir.join(link)) {
             Ok(target) if target != real => return layout,
             Ok(_) => {}

@@ -87,7 +87,7 @@ pub use host::{
     containers::{describe_file, locate_image, open_image},
     withheld::{restored_secrets, set_restored_secrets, withheld_files, withhold},
 };
-pub use layout::disk_dir;
+pub use layout::{Installation, disk_dir};
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub use linux::debugger;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -99,8 +99,8 @@ pub use linux::{
 };
 pub use platform::check_platform;
 pub use program::{
-    CpuModel, DATA_DIR, Exit, INSTALL_DIR, OutputStream, ProcessEnd, ProcessEvent, ProcessObserver,
-    Program, Project, Requirement, RunOptions, SDK_MESSAGE_MAX, UnavailableCalls,
+    COMMAND_DIR, CpuModel, DATA_DIR, Exit, INSTALL_DIR, OutputStream, ProcessEnd, ProcessEvent,
+    ProcessObserver, Program, Project, Requirement, RunOptions, SDK_MESSAGE_MAX, UnavailableCalls,
 };
 pub use secrets::{add_secret_texts, add_secret_variable, secrets_of};
 pub use terminal::as_shown;

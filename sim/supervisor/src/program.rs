@@ -25,6 +25,10 @@ pub const DATA_DIR: &str = "/data";
 /// other directory, `bin` below this path is that directory.
 pub const INSTALL_DIR: &str = "/opt/service";
 
+/// The path at which a program sees its own installation if it [mounts](Program::mounts) another one
+/// at [`INSTALL_DIR`], or at `bin` below that.
+pub const COMMAND_DIR: &str = "/opt/command";
+
 /// The directory of the modules that a test's Python processes load.
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub(crate) const PYTHON_HOOK_DIR: &str = "/opt/squall/python";

@@ -3,7 +3,7 @@
 
 use super::template::Template;
 use super::{
-    protocols::ProtocolName,
+    protocols::{ClientProtocol, ProtocolName},
     values::{HostPath, List, Map, MountPoint, VariableName},
     workloads::Implemented,
 };
@@ -40,11 +40,12 @@ fn check(client: &ClientProgram, check: &mut Check<'_>) {
 }
 
 /// Reports a section that `protocol` needs but the file lacks, or one that it does not use.
-pub(super) fn check_sections(protocol: ProtocolName, check: &mut Check<'_>) {
-    let setting = match protocol {
+pub(super) fn check_sections(protocol: &ClientProtocol, check: &mut Check<'_>) {
+    let setting = match **protocol {
         ProtocolName::None => "without a `protocol`".to_string(),
         _ => format!("with `protocol: {}`", protocol.name()),
     };
+    let is_store = protocol.store.is_some();
     let (is_native, protocol) = (protocol.is_native(), protocol.name());
     for (key, needed_by, example) in [
         (
@@ -67,7 +68,8 @@ pub(super) fn check_sections(protocol: ProtocolName, check: &mut Check<'_>) {
                 Some(format!("remove it, or write `protocol: {needed_by}`"));
         }
     }
-    if !["json-lines", "http"].contains(&protocol) && check.is_given("workload_options") {
+    let is_generic = is_store || ["json-lines", "http"].contains(&protocol);
+    if !is_generic && check.is_given("workload_options") {
         let message = format!("`workload_options` has no effect {setting}");
         check.error("workload_options", message).help = Some("remove it".to_string());
     }

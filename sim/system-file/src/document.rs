@@ -16,10 +16,11 @@ use super::{
     nodes::{NodeKind, Role, RoleName},
     params::{Choices, ParamName},
     ports::Ports,
-    protocols::{Extension, ProtocolName},
+    protocols::{ClientProtocol, Extension, ProtocolName},
     sections::{CpuModelName, Disk, FaultName, Peers, Restart, Roles, Upgrade},
     setup::SetupItem,
     stored::with_original_keys,
+    stores::Store,
     test_program::{TestProgram, reject_server_keys},
     test_templates::Templates,
     values::{
@@ -88,7 +89,7 @@ arguments! {
         /// the settings of the templates' commands
         template_options: TemplateOptions = default_arguments(),
         /// the protocol that clients speak, which also selects the workloads and checkers
-        protocol: ProtocolName = ProtocolName::None,
+        protocol: ClientProtocol = ClientProtocol::NONE,
         /// with `protocol: json-lines`, the program that performs each client's operations
         client: Option<ClientProgram>,
         /// with `protocol: http`, the request for each operation
@@ -97,7 +98,8 @@ arguments! {
         workload_options: WorkloadOptions,
         /// the workloads that the program serves although they are not part of the protocol
         extensions: List<Extension>,
-        /// the ports on which nodes listen, by name. `client` is 2379 and `peer` is 2380 by default
+        /// the ports on which nodes listen, by name. By default, `client` is the usual port
+        /// of the `protocol` or else 2379, and `peer` is 2380
         ports: Ports,
         /// the form of the `{peers}` placeholder
         peers: Peers = default_arguments(),
@@ -171,7 +173,7 @@ fn check_workload_options(document: &Document, check: &mut Check<'_>) {
 }
 
 fn check(document: &Document, check: &mut Check<'_>) {
-    check_sections(document.protocol, check);
+    check_sections(&document.protocol, check);
     check_event_names(document, check);
     check_containers(&document.kinds(), check);
     check_command_images(document, check);
@@ -283,7 +285,7 @@ fn check_event_names(document: &Document, check: &mut Check<'_>) {
 impl Document {
     /// Returns whether the file names a `protocol` for the built-in workloads.
     pub fn has_protocol(&self) -> bool {
-        self.protocol != ProtocolName::None
+        *self.protocol != ProtocolName::None
     }
 
     /// Returns the operations of `workload` that the file names, which may be none, or `None` if the
@@ -291,6 +293,9 @@ impl Document {
     pub fn operations(&self, workload: &WorkloadSpec) -> Option<Vec<&'static str>> {
         if let Some(http) = &self.http {
             return http.operations(workload);
+        }
+        if let Some(store) = &self.protocol.store {
+            return store.operations(workload);
         }
         let mut listed = self.client.as_ref()?.workloads.0.iter();
         Some(
@@ -316,7 +321,10 @@ impl Document {
             prepare: self.prepare.clone(),
             upgrade: self.upgrade.clone(),
             inherits_upgrade: true,
-            ports: self.ports.clone(),
+            ports: match self.protocol.store.as_ref().and_then(Store::default_port) {
+                Some(port) if !self.ports.gives("client") => self.ports.with_client(port),
+                _ => self.ports.clone(),
+            },
             peers: self.peers.clone(),
             ready: self.ready.clone(),
             leadership: self.leadership.clone(),

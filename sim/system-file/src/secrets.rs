@@ -83,6 +83,9 @@ impl Written {
             let is_scalar = matches!(value.kind, Kind::Scalar(_));
             match key {
                 "env" => self.variables.extend(named_texts(value)),
+                "protocol" => {
+                    (self.variables).extend(entries(value).flat_map(|it| named_texts(it.1)))
+                }
                 "params" => {}
                 "nodes" => (self.names).extend(entries(value).map(|it| it.0.to_string())),
                 "binary" | "image" | "name" if is_scalar => self.names.extend(texts(value)),

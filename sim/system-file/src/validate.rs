@@ -9,6 +9,7 @@ use super::{
     invariant_sources::check_invariants,
     nodes::NodeKind,
     params::with_params,
+    stores::{SqlLevel, Store},
     topology::{Boot, NodeInfo, Topology},
     values::List,
 };
@@ -60,6 +61,7 @@ pub(super) fn complete(
     let params = document.allowed_params().defaults();
     let values = with_params(topology.client_values(&document.peers), &params);
     errors.extend(client_templates(document).flat_map(|it| check_argument(it, &values, None)));
+    errors.extend(check_isolation(document, &values));
     let boot = Boot {
         cluster: &Cluster::default(),
         joins: false,
@@ -103,7 +105,25 @@ fn command_args<'d>(
         .flat_map(|it| it.args())
 }
 
-/// Returns the arguments and variables of the programs that run on clients' hosts.
+/// Returns an error if `isolation` is not a level with some value of a parameter.
+fn check_isolation(document: &Document, defaults: &Values) -> Option<Diagnostic> {
+    let Some(Store::Sql(_, options)) = &document.protocol.store else {
+        return None;
+    };
+    let template = options.isolation.as_ref()?;
+    let choices = document.params.0.iter().flat_map(|(name, choices)| {
+        let params = choices.values.iter().map(|it| [(name.clone(), it.clone())]);
+        params.map(|it| with_params(defaults.clone(), &it.into()))
+    });
+    let all = [defaults.clone()].into_iter().chain(choices);
+    let mut names = all.filter_map(|values| template.try_expand(&values).ok());
+    let name = names.find(|it| SqlLevel::parse(it).is_none())?;
+    let error = Diagnostic::new(template.place?, format!("`{name}` is not a level of SQL"));
+    Some(error.help(suggest(&name, &SqlLevel::ALL.map(SqlLevel::name))))
+}
+
+/// Returns the options of the built-in client, and the arguments and variables of the programs that
+/// run on clients' hosts.
 fn client_templates(document: &Document) -> impl Iterator<Item = &Template> {
     let client = document.client.iter();
     let env = client
@@ -114,6 +134,7 @@ fn client_templates(document: &Document) -> impl Iterator<Item = &Template> {
     client
         .flat_map(|it| &it.args.0)
         .chain(env.map(|it| &it.1))
+        .chain(document.protocol.store.iter().flat_map(Store::templates))
         .chain(commands)
 }
 

@@ -1,7 +1,7 @@
 //! The `--system FILE` option, which replaces a built-in system by the binaries of a system file.
 //!
-//! Only this option, its default from the user's own `squall.toml`, and `--run-programs` start a
-//! binary. No saved run, archive or environment variable does.
+//! Only this option, its default from the user's own `squall.toml`, `--run-programs` and the
+//! arguments of `init` start a binary. No saved run, archive or environment variable does.
 
 use squall_engine::{BisectService, Error, Systems, night::JobExtras};
 use std::path::{Path, PathBuf};

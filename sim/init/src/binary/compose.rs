@@ -68,6 +68,8 @@ pub struct ComposeSystem {
     pub test: Option<String>,
     /// If true and there is no test, a Python program sends the requests.
     pub has_python_client: bool,
+    /// The protocol of a store, whose built-in client then replaces the HTTP templates.
+    pub protocol: Option<&'static str>,
 }
 
 /// Returns `path` as a system file in `dir` must write it.
@@ -114,8 +116,9 @@ impl ComposeDraft {
                     format!("client.py sends {requests}. Edit it to match your service"),
                 )
             }
+            None if let Some(store) = super::clients::of_store(system.protocol) => store,
             None => (
-                include_str!("../../template/binary/http.yaml").to_string(),
+                super::clients::of_http(),
                 format!(
                     "Squall sends {requests}. Edit `http` in system.yaml to match your service"
                 ),

@@ -2,6 +2,7 @@
 //! scenarios.
 
 pub(crate) mod backing;
+pub(crate) mod clients;
 mod command;
 pub(crate) mod compose;
 pub(crate) mod database;
@@ -58,6 +59,8 @@ pub struct Service {
     /// If true and there is no test, a Python program sends the requests instead of HTTP templates.
     /// That is the default of the library, but not of `squall init`.
     pub has_python_client: bool,
+    /// The protocol of a store, whose built-in client then replaces the HTTP templates.
+    pub protocol: Option<&'static str>,
 }
 
 impl Service {
@@ -72,6 +75,7 @@ impl Service {
             date: date.into(),
             test: None,
             has_python_client: true,
+            protocol: None,
         }
     }
 }
@@ -88,6 +92,68 @@ pub fn create_for_binary(
     service: &Service,
     backing: &Backing,
 ) -> Result<String, Error> {
+    let (root, command, files) = draft(dir, service, backing)?;
+    write_files(files.iter())?;
+    let advice = if service.test.is_some() {
+        "The test runs on another host than the service. Check that `commands` in system.yaml \
+         gives it the service's address"
+            .to_string()
+    } else if let Some((_, advice)) = clients::of_store(service.protocol)
+        && !service.has_python_client
+    {
+        advice
+    } else if !service.has_python_client {
+        format!(
+            "Squall sends GET and PUT requests for /kv/KEY to port {}. Edit `http` in system.yaml \
+             to match your service. For another protocol, `--client python` writes client.py instead",
+            service.port
+        )
+    } else {
+        format!(
+            "client.py sends GET and PUT requests for /kv/KEY to port {}. Edit it to match your \
+             service, or use the faster request templates at the end of system.yaml",
+            service.port
+        )
+    };
+    let advice = match backing.database {
+        Some(database) => {
+            let name = database.variables().swap_remove(1).0;
+            format!("All programs find the database in $DATABASE_URL and ${name}.\n{advice}")
+        }
+        None => advice,
+    };
+    let names = Vec::from_iter(templates(service).map(|it| it.0)).join(", ");
+    let notes: String = command
+        .notes
+        .iter()
+        .map(|note| format!("Note: {note}\n"))
+        .collect();
+    Ok(format!(
+        "Wrote {names} to {}\n{notes}{advice}. Then:\n{}{NEXT_STEPS}",
+        root.display(),
+        change_dir(dir)
+    ))
+}
+
+/// Returns the path and the text of the system file that [`create_for_binary`] would write.
+///
+/// # Errors
+/// As for that function.
+pub fn system_file_for(
+    dir: &Path,
+    service: &Service,
+    backing: &Backing,
+) -> Result<(PathBuf, String), Error> {
+    let file = draft(dir, service, backing)?.2.swap_remove(1);
+    Ok((file.path, file.contents))
+}
+
+/// Returns the project's absolute path, the service's command and the files to write.
+fn draft(
+    dir: &Path,
+    service: &Service,
+    backing: &Backing,
+) -> Result<(PathBuf, Command, Vec<File>), Error> {
     let root = resolve(dir)?;
     let args = Vec::from_iter(service.args.iter().map(|it| backing.relocate(it)));
     let mut command = Command::new(&root, &service.working_dir, &service.binary, &args)?;
@@ -103,45 +169,11 @@ pub fn create_for_binary(
         None if service.has_python_client => {
             include_str!("../../template/binary/client.yaml").to_string()
         }
-        None => include_str!("../../template/binary/http.yaml").to_string(),
+        None => clients::of_store(service.protocol).map_or_else(clients::of_http, |it| it.0),
     };
     let files = render(&root, service, (&command, &roles), &clients);
     reject_existing(&files)?;
-    write_files(files.iter())?;
-    let advice = if service.test.is_some() {
-        "The test runs on another host than the service. Check that `commands` in system.yaml \
-         gives it the service's address"
-            .to_string()
-    } else if !service.has_python_client {
-        format!(
-            "Squall sends GET and PUT requests for /kv/KEY to port {}. Edit `http` in system.yaml \
-             to match your service. For another protocol, `--client python` writes client.py instead",
-            service.port
-        )
-    } else {
-        format!(
-            "client.py sends GET and PUT requests for /kv/KEY to port {}. Edit it to match your \
-             service, or use the faster request templates at the end of system.yaml",
-            service.port
-        )
-    };
-    let advice = match backing.database {
-        Some(_) => {
-            format!("All programs find the database in $DATABASE_URL and $PGHOST.\n{advice}")
-        }
-        None => advice,
-    };
-    let names = Vec::from_iter(templates(service).map(|it| it.0)).join(", ");
-    let notes: String = command
-        .notes
-        .iter()
-        .map(|note| format!("Note: {note}\n"))
-        .collect();
-    Ok(format!(
-        "Wrote {names} to {}\n{notes}{advice}. Then:\n{}{NEXT_STEPS}",
-        root.display(),
-        change_dir(dir)
-    ))
+    Ok((root, command, files))
 }
 
 fn templates(service: &Service) -> impl Iterator<Item = &(&str, &str)> {
@@ -165,6 +197,8 @@ fn render(
     let env = Vec::from_iter(python_path.chain(roles.env.clone()));
     let nodes = roles.section.is_empty().then_some(service.nodes);
     let is_cluster = service.nodes > 1 || roles.has_database;
+    let has_transactions =
+        service.has_python_client || matches!(service.protocol, Some("postgresql" | "mysql"));
     let args: Vec<String> = command.args.iter().map(|arg| quote(arg)).collect();
     let value = |placeholder: &str| {
         Some(match placeholder {
@@ -177,7 +211,7 @@ fn render(
             "ENV" => format!("env: {}", flow_map(env.clone())),
             "NODES" if nodes.is_some() => String::new(),
             "NODES" => format!("\n{}", roles.section),
-            "TRANSACTIONS" if service.has_python_client && service.test.is_none() => {
+            "TRANSACTIONS" if has_transactions && service.test.is_none() => {
                 scenarios::TRANSACTIONS.to_string()
             }
             "PORT" => service.port.to_string(),

@@ -31,7 +31,8 @@ use squall_system_file::{events, template};
 
 pub use error::Error;
 pub use file::{
-    SystemFile, default_port_warning, resolved_roles, stale_copy_warning, test_files, volume_notes,
+    Survey, SystemFile, default_port_warning, resolved_roles, stale_copy_warning, test_files,
+    volume_notes,
 };
 pub use inputs::user_builds::{StaleProgram, stale_program};
 pub use needs::HostNeeds;

@@ -19,7 +19,8 @@ pub(crate) mod programs;
 pub(crate) mod progress;
 pub(crate) mod python_installation;
 pub(crate) mod sdk;
-pub(crate) mod start_order;
+pub(crate) mod service_tools;
+mod start_order;
 pub(crate) mod startup;
 pub(crate) mod status;
 pub(crate) mod stuck;
@@ -118,6 +119,7 @@ impl BinaryNodes {
         BinaryNodes {
             commands,
             launcher: Arc::new(Launcher {
+                survey: file.survey.filter(|it| it.allows_any_port),
                 document: file.document,
                 kinds,
                 protocol,

@@ -12,6 +12,7 @@ mod python;
 mod secrets;
 mod setup;
 mod steps;
+mod stores;
 mod symptom;
 #[cfg(test)]
 mod tests;
@@ -44,9 +45,9 @@ macro_rules! runtime {
     };
 }
 
-const RUNTIME: [(&str, &str); 15] = runtime!(
+const RUNTIME: [(&str, &str); 18] = runtime!(
     "__init__", "calls", "clients", "cluster", "common", "disk", "grpc", "host", "launch", "main",
-    "node", "pair", "run", "symptoms", "web"
+    "node", "pair", "resp", "run", "s3", "sql", "symptoms", "web"
 );
 
 /// The contents of an exported directory, apart from the crash files.

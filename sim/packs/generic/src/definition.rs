@@ -27,6 +27,8 @@ pub(crate) struct Definition {
     pub(crate) durable: Option<fn(&View<'_>, &Object<'_>, &Access<'_>) -> Verdict>,
     /// Checks an object whose guarantee allows no stale reads.
     pub(crate) linearizable: Option<fn(&View<'_>, &Object<'_>) -> Verdict>,
+    /// Checks an object whose guarantee is read-after-write.
+    pub(crate) missed_write: Option<fn(&Object<'_>) -> Option<Verdict>>,
     /// Returns whether a read's response, which has these values, reflects every acknowledged
     /// write. If reads may be stale, the final read is repeated until it does.
     pub(crate) is_complete: fn(&Writes, &Response, &[String]) -> bool,
@@ -49,6 +51,7 @@ impl Definition {
             known_values: None,
             durable: None,
             linearizable: None,
+            missed_write: None,
             is_complete: |writes, _, values| {
                 let present: BTreeSet<&String> = values.iter().collect_set();
                 writes

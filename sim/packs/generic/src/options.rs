@@ -20,9 +20,15 @@ word_value!(
     "a consistency model",
     [
         ("linearizable", Consistency(Guarantee::Linearizable)),
+        ("read-after-write", Consistency(Guarantee::ReadAfterWrite)),
         ("eventual", Consistency(Guarantee::Eventual)),
     ]
 );
+
+impl Consistency {
+    /// The guarantees besides linearizability.
+    pub(crate) const WEAKER: &[Guarantee] = &[Guarantee::Eventual, Guarantee::ReadAfterWrite];
+}
 
 /// The time that a service gets to make all writes visible. Unlike other durations, it is never
 /// shrunk, because a shorter time would make a correct service fail.

@@ -168,6 +168,8 @@ pub enum Returns {
 pub enum Guarantee {
     /// Reads of a register, set or counter may be stale for a while.
     Eventual,
+    /// A read of a register, set or counter reflects every write that completed before it began.
+    ReadAfterWrite,
     /// A queue delivers every value, in any order and possibly more than once.
     AtLeastOnce,
     /// A queue is linearizable, but may deliver any of its values.
@@ -195,6 +197,11 @@ pub enum Guarantee {
 impl Guarantee {
     /// Returns whether a read may miss a write that completed before it began.
     pub(crate) fn allows_stale_reads(self) -> bool {
-        !matches!(self, Guarantee::Linearizable | Guarantee::Unordered)
+        !self.orders_operations() && self != Guarantee::ReadAfterWrite
+    }
+
+    /// Returns whether operations must appear to take effect one at a time.
+    pub(crate) fn orders_operations(self) -> bool {
+        matches!(self, Guarantee::Linearizable | Guarantee::Unordered)
     }
 }

@@ -1,6 +1,8 @@
 //! `squall init`: writes the files for testing a service.
 
 mod compose;
+#[cfg(feature = "binary")]
+mod survey;
 
 use squall_engine::{Error, Exit};
 use squall_init::{Backing, OwnServer, Service, Source, create_for_binary};
@@ -15,13 +17,34 @@ const HARNESS: &str = "A Rust harness";
 #[derive(Clone, Copy, PartialEq, clap::ValueEnum)]
 enum Client {
     Http,
+    Redis,
+    #[value(alias = "postgres")]
+    Postgresql,
+    Mysql,
+    S3,
     Python,
+}
+
+impl Client {
+    /// Returns the value of `protocol`, if this is the client of a store.
+    fn protocol(self) -> Option<&'static str> {
+        match self {
+            Client::Redis => Some("redis"),
+            Client::Postgresql => Some("postgresql"),
+            Client::Mysql => Some("mysql"),
+            Client::S3 => Some("s3"),
+            Client::Http | Client::Python => None,
+        }
+    }
 }
 
 #[derive(Clone, Copy, clap::ValueEnum)]
 enum Database {
     #[value(alias = "postgres")]
     Postgresql,
+    Mysql,
+    Redis,
+    Mongodb,
 }
 
 #[derive(clap::Args)]
@@ -35,8 +58,8 @@ pub(crate) struct Args {
     /// Write a system file and scenarios for this executable or script
     #[arg(long, value_name = "PATH", help_heading = BINARY, conflicts_with_all = ["git", "rev", "path"])]
     binary: Option<PathBuf>,
-    /// Send requests from HTTP templates, or from a client.py that can use any library and is
-    /// several times slower [default: http]
+    /// Send requests from HTTP templates, a store's built-in client, or a slower client.py that can
+    /// use any library [default: the protocol that the program speaks in a simulation]
     #[arg(long, value_name = "KIND", help_heading = BINARY, requires = "programs", conflicts_with = "test")]
     client: Option<Client>,
     /// Run this existing test as the workload, instead of a client. Without --binary or --compose,
@@ -49,7 +72,7 @@ pub(crate) struct Args {
     /// Run this command, such as a migration, before the service starts
     #[arg(long, value_name = "COMMAND", help_heading = BINARY, requires = "system", conflicts_with = "compose")]
     prepare: Option<String>,
-    /// The port on which the program serves clients [default: 8080, or a published one]
+    /// The port on which the program serves clients [default: one that it listens on or publishes, or 8080]
     #[arg(long, help_heading = BINARY, requires = "programs", value_parser = clap::value_parser!(u16).range(1..))]
     port: Option<u16>,
     /// The number of nodes [default: 1]
@@ -74,7 +97,12 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
     let dir = args.dir.as_deref().unwrap_or(Path::new("."));
     let backing = Backing {
-        database: (args.database).map(|Database::Postgresql| squall_init::Database::Postgresql),
+        database: args.database.map(|it| match it {
+            Database::Postgresql => squall_init::Database::Postgresql,
+            Database::Mysql => squall_init::Database::Mysql,
+            Database::Redis => squall_init::Database::Redis,
+            Database::Mongodb => squall_init::Database::Mongodb,
+        }),
         prepare: args.prepare.clone(),
         needs_role: args.nodes.is_none(),
     };
@@ -82,7 +110,12 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
         _ if !args.stack.compose.is_empty() => {
             Ok(compose::create(dir, args).map_err(Error::Usage)?)
         }
-        (Some(binary), ..) => create_for_binary(dir, &service(binary, args), &backing),
+        (Some(binary), ..) => {
+            let service = service(binary, args);
+            #[cfg(feature = "binary")]
+            let service = survey::complete(dir, service, &backing, args);
+            create_for_binary(dir, &service, &backing)
+        }
         (None, Some(test), _) => OwnServer {
             test,
             working_dir: Path::new("."),
@@ -123,7 +156,9 @@ fn service(binary: &Path, args: &Args) -> Service {
     service.args.clone_from(&args.args);
     service.test.clone_from(&args.test);
     service.has_python_client = args.client == Some(Client::Python);
-    service.port = args.port.unwrap_or(service.port);
+    service.protocol = args.client.and_then(Client::protocol);
+    let usual_port = service.protocol.and_then(squall_init::usual_port);
+    service.port = args.port.or(usual_port).unwrap_or(service.port);
     service.nodes = args.nodes.unwrap_or(service.nodes);
     service
 }

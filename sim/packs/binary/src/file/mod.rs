@@ -2,11 +2,13 @@
 
 mod containers;
 mod default_ports;
+mod survey;
 mod test_files;
 
 pub use containers::{resolved_roles, stale_copy_warning, volume_notes};
 pub use default_ports::default_port_warning;
 pub(crate) use squall_system_file::*;
+pub use survey::Survey;
 pub use test_files::test_files;
 
 use crate::error::Error;
@@ -22,6 +24,7 @@ pub struct SystemFile {
     /// The directory to which the file's paths are relative.
     pub(crate) dir: PathBuf,
     pub(crate) param_overrides: Params,
+    pub(crate) survey: Option<Survey>,
     secrets: Found,
 }
 
@@ -53,8 +56,14 @@ impl SystemFile {
             document,
             dir: dir.to_path_buf(),
             param_overrides: Params::new(),
+            survey: None,
             secrets,
         })
+    }
+
+    /// Replaces the clients by some that only find out which protocol the nodes speak.
+    pub fn set_survey(&mut self, survey: &Survey) {
+        self.survey = Some(survey.clone());
     }
 
     /// Returns the name and the text of each value that must not be recorded.
@@ -89,7 +98,7 @@ impl SystemFile {
     /// # Errors
     /// If the file has `protocol: custom`, or a protocol that this build lacks.
     pub fn check_has_clients(&self) -> Result<(), Error> {
-        let protocol = self.document.protocol;
+        let protocol = *self.document.protocol;
         let problem = if protocol == ProtocolName::Custom {
             "so it has no clients: pass it to `Harness::binary` in Rust, or choose `http` or \
              `json-lines`"

@@ -8,7 +8,7 @@ use std::{
 };
 
 /// The path at which an interpreter sees the directory of its script.
-const SCRIPT_DIR: &str = "/opt/script";
+pub(super) const SCRIPT_DIR: &str = "/opt/script";
 
 /// The path at which Python sees its virtual environment.
 const VENV_DIR: &str = "/opt/venv";

@@ -9,6 +9,7 @@ use crate::{
         container::Surroundings,
         executable, interpreter,
         python_installation::{is_virtual, prefix_of},
+        service_tools::ServiceTools,
     },
     suite::test_environment::TestEnvironment,
     template::{Template, Values},
@@ -20,6 +21,7 @@ use squall_machine::{DiskGuarantees, Process};
 use squall_scenario::{Params, language::default_arguments};
 use squall_supervisor::{CpuModel, DATA_DIR, Program, Project, add_secret_texts, host};
 use std::{
+    ffi::OsString,
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -109,8 +111,34 @@ impl Launch {
         (binary, base): (&Path, &Path),
         resolves_link: bool,
     ) -> Result<Launch, String> {
+        let search_path = host::variable("PATH").unwrap_or_default();
+        Launch::find_in(file, test, (binary, base, search_path), resolves_link)
+    }
+
+    /// Finds the program of a command, which can also be, or run, one of the service's `tools`.
+    pub(crate) fn with_tools(
+        file: &SystemFile,
+        binary: &Path,
+        tools: &ServiceTools,
+    ) -> Result<Launch, String> {
+        let mut launch =
+            Launch::find_in(file, None, (binary, &file.dir, tools.search_path()), false)?;
+        tools.lend_to(&mut launch.program);
+        Ok(launch)
+    }
+
+    /// Returns the programs beside this one, unless commands find them anyway.
+    pub(crate) fn tools(&self) -> Option<ServiceTools> {
+        ServiceTools::of(&self.program, self.script.as_deref())
+    }
+
+    fn find_in(
+        file: &SystemFile,
+        test: Option<&TestProgram>,
+        (binary, base, mut search_path): (&Path, &Path, OsString),
+        resolves_link: bool,
+    ) -> Result<Launch, String> {
         let environment = test.map(|it| TestEnvironment::of(file, it)).transpose()?;
-        let mut search_path = host::variable("PATH").unwrap_or_default();
         if let Some(environment) = &environment {
             search_path = environment.activate(search_path);
         }

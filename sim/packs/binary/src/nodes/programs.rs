@@ -7,6 +7,7 @@ use crate::{
         health::HealthCheck,
         images,
         launch::{Launch, test_environment},
+        service_tools::ServiceTools,
     },
     template::Template,
 };
@@ -119,17 +120,7 @@ pub(crate) struct Version {
 /// Finds the program of a command with these arguments. An error names the problem.
 fn command_program(
     file: &SystemFile,
-    node: &Surroundings,
-    program: &str,
-    args: &[Template],
-) -> Result<Launch, String> {
-    command_program_in(file, node, (program, args), None)
-}
-
-/// Like [`command_program`], for a command that may have a `workdir`.
-fn command_program_in(
-    file: &SystemFile,
-    node: &Surroundings,
+    (node, tools): (&Surroundings, Option<&ServiceTools>),
     (program, args): (&str, &[Template]),
     workdir: Option<&HostPath>,
 ) -> Result<Launch, String> {
@@ -149,6 +140,9 @@ fn command_program_in(
     let launch = match (node.image(), workdir) {
         (Some(_), _) => tool_in_image(file, node, program),
         (None, Some(workdir)) => Launch::in_copy(file, program.as_ref(), workdir),
+        (None, None) if let (Some(tools), None) = (tools, test) => {
+            Launch::with_tools(file, program.as_ref(), tools)
+        }
         (None, None) => Launch::find(file, test, (program.as_ref(), &file.dir), false),
     };
     let mut launch = launch.map_err(|problem| {
@@ -173,7 +167,11 @@ pub(crate) fn client_command_program(
         .first()
         .and_then(|it| it.1.image.as_ref());
     let host = client_surroundings(file, image)?;
-    let mut launch = command_program_in(file, &host, (program, args), workdir)?;
+    let mut kinds = file.document.kinds().into_iter();
+    let service = kinds.find(|it| it.serves_clients && it.container.image.is_none());
+    let service = service.and_then(|it| Launch::new(file, it.binary?.0.as_ref(), &file.dir).ok());
+    let tools = service.and_then(|it| it.tools());
+    let mut launch = command_program(file, (&host, tools.as_ref()), (program, args), workdir)?;
     launch.mount(file, mounts)?;
     launch.report_each_test();
     launch.use_cpu(file.document.cpu_model);
@@ -183,10 +181,15 @@ pub(crate) fn client_command_program(
 fn command_programs(
     file: &SystemFile,
     kind: &NodeKind,
-    node: &Surroundings,
+    (node, tools): (&Surroundings, Option<&ServiceTools>),
 ) -> Result<BTreeMap<String, Launch>, String> {
     let programs = file.document.commands_of(kind).map(|command| {
-        let mut launch = command_program(file, node, &command.program(), command.args())?;
+        let mut launch = command_program(
+            file,
+            (node, tools),
+            (&command.program(), command.args()),
+            None,
+        )?;
         launch.place_on(file, kind, node)?;
         Ok((command.program(), launch))
     });
@@ -196,7 +199,7 @@ fn command_programs(
 fn health_program(
     file: &SystemFile,
     kind: &NodeKind,
-    node: &Surroundings,
+    (node, tools): (&Surroundings, Option<&ServiceTools>),
 ) -> Result<Option<(HealthCheck, Launch)>, String> {
     if kind.is_job {
         return Ok(None);
@@ -207,7 +210,12 @@ fn health_program(
     let command = &check.command;
     let mut launch = match node.image() {
         Some(_) => Launch::in_image(file, node, command.words()[0].source())?,
-        None => command_program(file, node, &command.program(), command.args())?,
+        None => command_program(
+            file,
+            (node, tools),
+            (&command.program(), command.args()),
+            None,
+        )?,
     };
     launch.is_under_test = false;
     launch.mount_system_dir();
@@ -331,10 +339,11 @@ impl Replacements<'_> {
         if file.document.test.is_some() {
             main.report_each_test();
         }
+        let tools = main.tools();
         Ok(Some(Version {
             main,
-            health: health_program(file, kind, &node).map_err(in_file)?,
-            commands: command_programs(file, kind, &node)?,
+            health: health_program(file, kind, (&node, tools.as_ref())).map_err(in_file)?,
+            commands: command_programs(file, kind, (&node, tools.as_ref()))?,
         }))
     }
 }

@@ -1,12 +1,12 @@
 //! Lists the operations of a history as data, with the requests that perform them.
 
-use super::{programs::Programs, python::pattern};
+use super::{programs::Programs, python::pattern, stores::StoreRequests};
 use crate::{
     clients::protocol::{HttpRequest, nodes_variable},
     file::{Fields, Http, Meaning, ProtocolName, RequestTemplate},
 };
 use serde_json::{Map, Value as Json, json};
-use squall_generic::{OpSpec, Request, Returns, WorkloadSpec};
+use squall_generic::{Guarantee, OpSpec, Request, Returns, WorkloadSpec};
 use squall_history::{
     ClientId, CommandOp, EffectChange, Entry, EntryKind, NodeId, Op, OpId, SimTime,
 };
@@ -47,6 +47,7 @@ struct Operation<'a> {
 pub(super) struct Operations<'a> {
     programs: &'a Programs<'a>,
     plan: &'a Plan,
+    store: Option<StoreRequests<'a>>,
     all: Vec<Operation<'a>>,
     /// The number of entries whose operations the script sends.
     entries: usize,
@@ -132,6 +133,7 @@ impl<'a> Operations<'a> {
         let first = programs.topology.nodes.iter().find(|it| it.serves_clients);
         let first = first.map_or(NodeId(1), |it| it.id);
         let (mut all, mut pending) = (Vec::<Operation<'_>>::new(), BTreeMap::new());
+        let store = StoreRequests::of(programs);
         let (mut asked, mut crash) = (BTreeMap::new(), None);
         for (index, Entry { t, what }) in history.iter().enumerate() {
             match what {
@@ -146,7 +148,8 @@ impl<'a> Operations<'a> {
                         has_succeeded: false,
                         end: None,
                         ask: ask.clone(),
-                        fields: fields_of(ask),
+                        fields: fields_of(ask)
+                            .filter(|_| store.as_ref().is_none_or(|it| it.can_perform(ask))),
                     });
                 }
                 EntryKind::Asks { client, node } if (1..=plan.nodes()).contains(&node.0) => {
@@ -180,6 +183,7 @@ impl<'a> Operations<'a> {
         Operations {
             programs,
             plan,
+            store,
             all,
             entries: history.len(),
         }
@@ -209,14 +213,24 @@ impl<'a> Operations<'a> {
     /// Returns false if one of these operations belongs to a workload whose reads a script cannot check.
     pub(super) fn are_readable(&self, ids: &[OpId]) -> bool {
         let chosen = self.all.iter().filter(|it| ids.contains(&it.id));
-        let mut requests = chosen.filter_map(|it| it.ask.get::<Request>());
-        requests.all(|it| READABLE.contains(&it.workload) && it.steps.is_empty())
+        let mut requests = chosen.filter_map(|it| Some((it.ask.get::<Request>()?, &it.fields)));
+        requests.all(|(it, fields)| {
+            READABLE.contains(&it.workload) && it.steps.is_empty() && fields.is_some()
+        })
+    }
+
+    pub(super) fn has_guarantee(&self, guarantee: Guarantee) -> bool {
+        let mut requests = self.sent().filter_map(|it| it.ask.get::<Request>());
+        requests.any(|it| it.guarantee == guarantee)
     }
 
     /// Returns whether reads can show a missing write, and if so the seconds for which they may lag.
     pub(super) fn lag_of_reads(&self) -> Option<f64> {
         let lag = |it: &Request| {
-            if it.guarantee == Default::default() {
+            if matches!(
+                it.guarantee,
+                Guarantee::Linearizable | Guarantee::ReadAfterWrite
+            ) {
                 0.0
             } else {
                 (f64::from(it.settle_ms) / 1e3).max(10.0)
@@ -277,8 +291,18 @@ impl<'a> Operations<'a> {
         else {
             return all;
         };
-        if document.protocol == ProtocolName::JsonLines {
+        if *document.protocol == ProtocolName::JsonLines {
             all["line"] = fields.clone();
+        }
+        if let (Some(store), Some(request)) = (&self.store, operation.ask.get::<Request>()) {
+            // A final read borrows the guarantee of an operation on its key.
+            let mut read = Request::of(workload, op, &request.key);
+            read.guarantee = request.guarantee;
+            all["request"] = store.describe(if op.name == request.op {
+                request
+            } else {
+                &read
+            });
         }
         let Some(http) = &document.http else {
             return all;
@@ -356,6 +380,7 @@ impl<'a> Operations<'a> {
             "protocol": {
                 "name": document.protocol.name(),
                 "templates": templates,
+                "store": self.store.as_ref().map(StoreRequests::settings),
                 "nodes": BTreeMap::from_iter(names.zip(nodes)),
             },
             "clients": Vec::from_iter(clients.iter().map(ClientId::to_string)),

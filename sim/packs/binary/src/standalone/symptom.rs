@@ -2,6 +2,7 @@
 
 use super::{operations::Operations, pair, programs::Programs, python::literal};
 use serde_json::Value as Json;
+use squall_generic::Guarantee;
 use squall_history::{ClientId, Entry, EntryKind, NodeId, OpId, Party, SimTime, Subject};
 use squall_scenario::CommandPhase;
 
@@ -172,18 +173,22 @@ impl Symptom {
                     operations.lag_of_reads().and(Some(final_reads))?,
                 )
             },
-            ("durable" | "linearizable" | "known-values", ..) => {
+            ("durable" | "linearizable" | "read-after-write" | "known-values", ..) => {
                 let lag = operations.lag_of_reads();
                 let lag = lag.filter(|_| operations.are_readable(&violation.ops))?;
                 let arguments = if lag > 0.0 {
                     format!("settle={lag}")
+                } else if operations.has_guarantee(Guarantee::ReadAfterWrite) {
+                    "orders_reads=False".to_string()
                 } else {
                     String::new()
                 };
                 let entries = until_violation.min(final_reads);
                 Symptom {
                     simulated: match violation.checker {
-                        "linearizable" => operations.simulated(&violation.ops, entries),
+                        "linearizable" | "read-after-write" => {
+                            operations.simulated(&violation.ops, entries)
+                        }
                         _ => Vec::new(),
                     },
                     ..Symptom::new("LostWrite", &arguments, entries)

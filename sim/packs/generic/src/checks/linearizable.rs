@@ -11,13 +11,16 @@ pub(super) const CHECKER: Checker = Checker {
     prefix: true,
     applies: &|view| {
         any_request(view, |op| {
-            op.spec().definition().linearizable.is_some() && !op.guarantee.allows_stale_reads()
+            op.spec().definition().linearizable.is_some() && op.guarantee.orders_operations()
         })
     },
     check: &|view| {
         worst(objects(&calls(view)).iter().filter_map(|object| {
             let check = object.workload.definition().linearizable?;
-            (!object.guarantee.allows_stale_reads()).then(|| check(view, object))
+            object
+                .guarantee
+                .orders_operations()
+                .then(|| check(view, object))
         }))
     },
 };

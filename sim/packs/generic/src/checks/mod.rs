@@ -15,6 +15,7 @@ mod linearizable;
 pub(crate) mod mutual_exclusion;
 pub(crate) mod queue_order;
 pub(crate) mod raw;
+pub(crate) mod read_after_write;
 pub(crate) mod set_order;
 #[cfg(test)]
 mod tests;
@@ -33,6 +34,7 @@ pub(crate) static ALL: LazyLock<Vec<Checker>> = LazyLock::new(|| {
         durable::CHECKER,
         convergence::CHECKER,
         linearizable::CHECKER,
+        read_after_write::CHECKER,
     ];
     let own = crate::workloads::WORKLOADS
         .iter()
@@ -49,6 +51,9 @@ pub(crate) fn rule(checker: &str, kind: &str) -> Option<&'static str> {
         ("known-values", "duplicate") => "A write must take effect at most once.",
         ("durable", _) => "An acknowledged write must still be there when the faults have ended.",
         ("convergence", _) => "All nodes must agree on the data soon after the last write.",
+        ("read-after-write", _) => {
+            "A read must reflect every write that was acknowledged before it began."
+        }
         ("linearizable", _) => {
             "Operations must appear to take effect one at a time, each between its request and \
              its response (linearizability)."

@@ -5,13 +5,14 @@ use crate::{
         calls::{Access, Object, violation},
         counter_order,
         raw::history_of,
+        read_after_write,
     },
     definition::Definition,
     generator::{kind, samples},
     keys::{RotateAfter, sample_key},
     options::{Consistency, Settle, template},
     response::{Response, show},
-    spec::{Guarantee, OpSpec, Returns, WorkloadSpec},
+    spec::{OpSpec, Returns, WorkloadSpec},
 };
 use squall_history::View;
 use squall_judge::Verdict;
@@ -34,7 +35,7 @@ const SPEC: &WorkloadSpec = &WorkloadSpec {
     operations: &[INCREMENT, READ],
     inspection: READ,
     key_prefix: "counter",
-    guarantees: &[Guarantee::Eventual],
+    guarantees: Consistency::WEAKER,
 };
 
 pub(crate) const WORKLOAD: Definition = Definition {
@@ -49,6 +50,7 @@ pub(crate) const WORKLOAD: Definition = Definition {
         let calls = history_of(counter.calls()).calls;
         counter_order::contradiction(&calls).map_or(Verdict::Valid, |it| it.into_verdict(counter))
     }),
+    missed_write: Some(read_after_write::of_counter),
     is_complete: |writes, response, _| {
         let least = writes.acknowledgements as i64;
         matches!(response, Response::Count(count) if *count >= least)
@@ -69,7 +71,8 @@ arguments! {
         @flat pace: Pacing,
         /// relative weight of each operation
         mix: Mix<Ops> = Mix::of(&[1, 1]),
-        /// the guarantee to check; `eventual` allows stale reads, but no lost writes
+        /// the guarantee to check; `read-after-write` leaves concurrent operations unordered, and
+        /// `eventual` allows stale reads, but no lost writes
         consistency: Consistency = Consistency::default(),
         /// with `eventual`, the time that the nodes have to agree and to reflect every write
         settle: Settle = Settle::DEFAULT,

@@ -6,7 +6,7 @@ use crate::{
     checks::{
         calls::{Access, Call, Object, violation},
         client::MANY,
-        comparisons, known_values, raw, unknown_writes,
+        comparisons, known_values, raw, read_after_write, unknown_writes,
     },
     definition::{Definition, Writes},
     generator::{kind, samples},
@@ -49,7 +49,7 @@ const SPEC: &WorkloadSpec = &WorkloadSpec {
     operations: &[READ, WRITE, CAS, DELETE],
     inspection: READ,
     key_prefix: "k",
-    guarantees: &[Guarantee::Eventual],
+    guarantees: Consistency::WEAKER,
 };
 
 pub(crate) const WORKLOAD: Definition = Definition {
@@ -61,6 +61,7 @@ pub(crate) const WORKLOAD: Definition = Definition {
         unknown_writes::resolve(register, &mut history);
         check_with_model(view, &history, comparisons::decide)
     }),
+    missed_write: Some(read_after_write::of_register),
     is_complete,
     ..Definition::new::<Register>(SPEC)
 };
@@ -83,7 +84,8 @@ arguments! {
         mix: Mix<Ops> = Mix::of(&[1, 1, 0, 0]),
         /// size to which values are padded with `x`, drawn log-uniformly
         value_size: ValueSize = ValueSize::ZERO,
-        /// the guarantee to check; `eventual` allows stale reads, but no lost writes
+        /// the guarantee to check; `read-after-write` leaves concurrent operations unordered, and
+        /// `eventual` allows stale reads, but no lost writes
         consistency: Consistency = Consistency::default(),
         /// with `eventual`, the time that the nodes have to agree and to reflect every write
         settle: Settle = Settle::DEFAULT,
@@ -96,8 +98,8 @@ arguments! {
 fn check(register: &Register, check: &mut Check<'_>) {
     Settle::check(register.consistency.0, check);
     let has_cas = register.mix.used(SPEC.operations).contains(&&CAS);
-    if register.consistency.0 == Guarantee::Eventual && has_cas {
-        let message = "`cas` cannot be checked with `consistency: eventual`";
+    if !register.consistency.0.orders_operations() && has_cas {
+        let message = "`cas` can be checked only with `consistency: linearizable`";
         check.error("mix", message).help = Some("remove `cas` from `mix`".to_string());
     }
     if register.write_once && register.rotate_after.is_some() {

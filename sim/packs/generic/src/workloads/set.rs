@@ -1,13 +1,13 @@
 //! The `set` workload.
 
 use crate::{
-    checks::{durable, known_values, raw, set_order, unknown_writes},
+    checks::{durable, known_values, raw, read_after_write, set_order, unknown_writes},
     definition::Definition,
     generator::{kind, samples},
     keys::{RotateAfter, sample_key},
     options::{Consistency, Settle, template},
     padding::{Padded, ValueSize},
-    spec::{Guarantee, OpSpec, Returns, WorkloadSpec},
+    spec::{OpSpec, Returns, WorkloadSpec},
 };
 use squall_judge::Verdict;
 use squall_scenario::{
@@ -25,7 +25,7 @@ const SPEC: &WorkloadSpec = &WorkloadSpec {
     operations: &[ADD, READ],
     inspection: READ,
     key_prefix: "set",
-    guarantees: &[Guarantee::Eventual],
+    guarantees: Consistency::WEAKER,
 };
 
 pub(crate) const WORKLOAD: Definition = Definition {
@@ -50,6 +50,7 @@ pub(crate) const WORKLOAD: Definition = Definition {
         unknown_writes::resolve(set, &mut history);
         raw::check_model(view, "set", &history)
     }),
+    missed_write: Some(read_after_write::of_set),
     ..Definition::new::<Set>(SPEC)
 };
 
@@ -68,7 +69,8 @@ arguments! {
         mix: Mix<Ops> = Mix::of(&[4, 1]),
         /// size to which values are padded with `x`, drawn log-uniformly
         value_size: ValueSize = ValueSize::ZERO,
-        /// the guarantee to check; `eventual` allows stale reads, but no lost writes
+        /// the guarantee to check; `read-after-write` leaves concurrent operations unordered, and
+        /// `eventual` allows stale reads, but no lost writes
         consistency: Consistency = Consistency::default(),
         /// with `eventual`, the time that the nodes have to agree and to reflect every write
         settle: Settle = Settle::DEFAULT,

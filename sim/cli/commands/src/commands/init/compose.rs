@@ -95,6 +95,7 @@ pub(super) fn create(dir: &Path, args: &Args) -> Result<String, String> {
         date: super::start_date(),
         test: choices.test,
         has_python_client: args.client == Some(super::Client::Python),
+        protocol: args.client.and_then(super::Client::protocol),
     };
     let draft =
         |system: &ComposeSystem| ComposeDraft::new(dir, system).map_err(|error| error.to_string());
@@ -104,5 +105,9 @@ pub(super) fn create(dir: &Path, args: &Args) -> Result<String, String> {
         format!("nothing was written, because the system file for these services would be invalid:\n{error}")
     })?;
     system.notes.extend(squall_binary::volume_notes(&file));
+    if args.client.is_none() && args.test.is_none() {
+        let found = super::survey::protocol_of(path, text, (None, false));
+        system.protocol = found.map(|it| it.0);
+    }
     draft(&system)?.write().map_err(|error| error.to_string())
 }

@@ -1,5 +1,5 @@
-//! The protocols of the generic workloads, `json-lines` and `http`. They differ only in how one
-//! attempt at an operation reaches the service.
+//! The protocols of the generic workloads. They differ only in how one attempt at an operation
+//! reaches the service.
 
 use super::{
     http::{HttpClient, Network},
@@ -8,10 +8,12 @@ use super::{
         real::{self, RealProgramClient},
     },
     sender::{RequestClient, RequestSender},
+    stores::{StoreClient, survey::Surveyor},
 };
 use crate::{
-    file::{Document, Http, SystemFile, Topology},
+    file::{Document, Http, SystemFile, Topology, with_params},
     nodes::{launch::Launch, programs::client_program},
+    template::Values,
 };
 use serde_yaml::Mapping;
 use squall_env::{Env, real::TokioEnv};
@@ -60,13 +62,19 @@ impl GenericTransport {
         let all = WorkloadSpec::all().filter_map(|it| self.full_workload(it));
         limits.all_workloads.splice(..0, all);
         for workload in WorkloadSpec::all() {
-            let operations = self.file.document.operations(workload);
-            if operations.is_some_and(|it| it.contains(&"txn")) {
-                limits
-                    .workload_defaults
-                    .push((workload.name, "{ max_steps: 4 }"));
-            }
+            let defaults = self.defaults(workload).map(|it| (workload.name, it));
+            limits.workload_defaults.extend(defaults);
         }
+    }
+
+    /// Returns the options, in YAML, that `workload` has unless a scenario states others.
+    fn defaults(&self, workload: &WorkloadSpec) -> Option<&'static str> {
+        let document = &self.file.document;
+        let has_transactions = document.operations(workload)?.contains(&"txn");
+        let values = with_params(Values::new(), &document.allowed_params().defaults());
+        let store = document.protocol.store.as_ref();
+        let of_store = store.and_then(|it| it.workload_defaults(workload, &values));
+        of_store.or(has_transactions.then_some("{ max_steps: 4 }"))
     }
 
     /// Returns `workload` in YAML, with every operation that the client implements and that its
@@ -81,13 +89,15 @@ impl GenericTransport {
             .cloned()
             .unwrap_or_default();
         let is_set = |key: &str| given.get(key).is_some_and(|value| !value.is_null());
+        let is_weaker = is_set("consistency")
+            || (!given.contains_key("consistency") && self.defaults(workload).is_some());
         let mut options = Mapping::new();
         if self.unsupported.iter().any(|it| it.0 == workload.objects) {
             options.insert("keys".into(), 1.into());
         }
         let optional = [("cas", 4), ("delete", 1)]
             .into_iter()
-            .filter(|(op, _)| operations.contains(op) && !(*op == "cas" && is_set("consistency")));
+            .filter(|(op, _)| operations.contains(op) && !(*op == "cas" && is_weaker));
         if optional.clone().next().is_some() && !is_set("write_once") {
             let mix = [("read", 6), ("write", 3)].into_iter().chain(optional);
             let mix = Mapping::from_iter(mix.map(|(op, weight)| (op.into(), weight.into())));
@@ -107,6 +117,28 @@ impl GenericTransport {
         let mut params = self.file.document.allowed_params().defaults();
         params.extend(self.file.param_overrides.clone());
         self.file.document.revealed(&params)
+    }
+
+    /// Returns the client of a system file without a client program, if it has a protocol.
+    fn built_in<E: Env>(
+        &self,
+        (config, ordinal): (RouterConfig, u32),
+        topology: &Topology,
+        net: Network,
+        params: &Params,
+    ) -> Option<Box<dyn Client>> {
+        let (document, topology) = (&self.file.document, topology.clone());
+        if let Some(survey) = self.file.survey.clone() {
+            return Some(self.router::<E>(config, topology, Surveyor { net, survey }));
+        }
+        if let Some(http) = &self.http {
+            let client = HttpClient::new(http.clone(), net, ordinal, params);
+            return Some(self.router::<E>(config, topology, client));
+        }
+        let store = (document, document.protocol.store.as_ref()?);
+        let values = with_params(topology.client_values(&document.peers), params);
+        let client = StoreClient::new(store, &values, net, ordinal);
+        Some(self.router::<E>(config, topology, client))
     }
 
     fn router<E: Env>(
@@ -141,11 +173,17 @@ fn feature(op: &Op) -> Option<&'static str> {
 
 fn unsupported_features(document: &Document) -> Vec<(&'static str, &'static str)> {
     let mut all = Vec::new();
+    let of_store = document
+        .protocol
+        .store
+        .as_ref()
+        .map(|it| it.why_unsupported());
     for workload in WorkloadSpec::all() {
         if let Some(http) = &document.http {
             all.extend(http.unsupported(workload));
         } else if let Some(named) = document.operations(workload) {
-            let reason = "it uses an operation that is not listed in `client.workloads`";
+            let reason =
+                of_store.unwrap_or("it uses an operation that is not listed in `client.workloads`");
             let optional = workload
                 .operations
                 .iter()
@@ -154,7 +192,7 @@ fn unsupported_features(document: &Document) -> Vec<(&'static str, &'static str)
             all.extend(missing.map(|op| (op.name, reason)));
         } else {
             let reason = if document.has_protocol() {
-                "it is not listed in `client.workloads`"
+                of_store.unwrap_or("it is not listed in `client.workloads`")
             } else {
                 NO_PROTOCOL
             };
@@ -179,11 +217,11 @@ impl Transport for GenericTransport {
 
     fn client(&self, context: ClientContext) -> Box<dyn Client> {
         let params = &self.file.document.revealed(&context.params);
-        if let Some(http) = &self.http {
-            let topology = Topology::current(&self.file.document);
-            let net = Network::Simulated(context.net.clone(), topology.aliases());
-            let client = HttpClient::new(http.clone(), net, context.ordinal, params);
-            return self.router::<SimEnv>((&context).into(), topology, client);
+        let topology = Topology::current(&self.file.document);
+        let net = Network::Simulated(context.net.clone(), topology.aliases());
+        let config = ((&context).into(), context.ordinal);
+        if let Some(client) = self.built_in::<SimEnv>(config, &topology, net, params) {
+            return client;
         }
         let (Some(launch), Some(client)) = (&self.program, &self.file.document.client) else {
             return Box::new(NoClient);
@@ -192,7 +230,6 @@ impl Transport for GenericTransport {
         let program = program.map(|launch| {
             launch.for_client(&self.file.document, &client.args.0, &client.env.0, params)
         });
-        let topology = Topology::current(&self.file.document);
         let expected = &self.file.document.expected_failures.0;
         let client = ProgramClient::new(program, &topology, expected, &context);
         self.router::<SimEnv>((&context).into(), topology, client)
@@ -201,10 +238,9 @@ impl Transport for GenericTransport {
     fn connect(&self, context: RealContext) -> Option<Box<dyn Client>> {
         let topology = Topology::of_endpoints(&self.file.document, &context.endpoints);
         let (config, params) = ((&context).into(), self.real_params());
-        if let Some(http) = &self.http {
+        if self.program.is_none() {
             let net = Network::Real(context.endpoints);
-            let client = HttpClient::new(http.clone(), net, context.ordinal, &params);
-            return Some(self.router::<TokioEnv>(config, topology, client));
+            return self.built_in::<TokioEnv>((config, context.ordinal), &topology, net, &params);
         }
         let command = real::command(&self.file, &topology, &params, context.ordinal).ok()?;
         let client = RealProgramClient::new(command, &topology);
@@ -214,9 +250,10 @@ impl Transport for GenericTransport {
     fn is_new<'a>(&'a self, endpoints: &'a [SocketAddr]) -> BoxFuture<'a, Result<(), String>> {
         // No operation shows that a service is empty, so this checks only the client.
         let topology = Topology::of_endpoints(&self.file.document, endpoints);
-        let result = match self.http {
-            Some(_) => Ok(()),
-            None => real::command(&self.file, &topology, &self.real_params(), 1).map(drop),
+        let result = if self.http.is_some() || self.file.document.protocol.store.is_some() {
+            Ok(())
+        } else {
+            real::command(&self.file, &topology, &self.real_params(), 1).map(drop)
         };
         Box::pin(async { result })
     }

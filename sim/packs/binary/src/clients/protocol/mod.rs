@@ -1,9 +1,11 @@
-//! The transports that a system file describes: HTTP templates and client programs.
+//! The transports that a system file describes: HTTP templates, client programs, and the built-in
+//! clients of stores.
 
 mod generic;
 pub(crate) mod http;
 mod json_lines;
 mod sender;
+pub(crate) mod stores;
 #[cfg(test)]
 mod tests;
 

@@ -14,17 +14,15 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from . import grpc, web
-from .common import WORK, Json
+from . import grpc, resp, s3, sql, web
+from .common import WORK, Json, NotSent
 from .host import Host, Program
 from .node import Machine
 
 # These can be sent again after an unknown outcome.
 REPEATABLE = ("read", "dump", "write", "add", "delete")
 
-
-class NotSent(OSError):
-    """The request certainly had no effect."""
+STORES = {"redis": resp.perform, "postgresql": sql.on_postgresql, "mysql": sql.on_mysql, "s3": s3.perform}
 
 
 @dataclass
@@ -88,6 +86,8 @@ class Client(Host):
         if self.protocol["name"] == "etcd":
             with connect() as connection:
                 return grpc.perform(connection, op)
+        if store := STORES.get(self.protocol["name"]):
+            return store(connect, self.protocol["store"], op["request"])
         templates = self.protocol["templates"]
         with self.lock:
             for index, request in enumerate(op.get("setup", [])):

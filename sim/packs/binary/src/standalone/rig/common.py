@@ -20,6 +20,10 @@ class NotReached(Exception):
     """The run cannot continue, so it shows nothing."""
 
 
+class NotSent(OSError):
+    """The request certainly had no effect."""
+
+
 def call(*words: object) -> str:
     """Runs a tool without a shell, and returns its output."""
     result = subprocess.run([str(it) for it in words], stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace")

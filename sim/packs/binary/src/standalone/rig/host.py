@@ -38,17 +38,18 @@ class Program:
     timeout: float = 60
 
     def installed(self) -> tuple[str, list[tuple[str, str]]]:
-        """Returns the executable's path for the program itself, and all mounts. Its installation is at /opt/service."""
+        """Returns the executable's path for the program itself, and all mounts. A command leaves /opt/service to the service."""
+        place = "/opt/command" if {"/opt/service", "/opt/service/bin"} & set(self.mounts) else "/opt/service"
         real, link = Path(self.executable).resolve(), Path(self.executable).name
         name = link if (real.parent / link).resolve() == real else real.name
         has_prefix = real.parent.name in ("bin", "sbin")
-        mounts = [("/opt/service", str(real.parents[1])) if has_prefix else ("/opt/service/bin", str(real.parent)), *self.mounts.items()]
+        mounts = [(place, str(real.parents[1])) if has_prefix else (f"{place}/bin", str(real.parent)), *self.mounts.items()]
         # A link such as node_modules may lead out of a mounted directory.
         for target, source in [it for it in mounts if os.path.isdir(it[1])]:
             for path in Path(source).iterdir():
                 if path.is_symlink() and path.exists() and not any(path.resolve().is_relative_to(it) for it in (source, "/usr", "/etc")):
                     mounts.append((os.path.normpath(os.path.join(target, os.readlink(path))), str(path.resolve())))
-        return f"/opt/service/{real.parent.name if has_prefix else 'bin'}/{name}", mounts
+        return f"{place}/{real.parent.name if has_prefix else 'bin'}/{name}", mounts
 
 
 def create_bridge() -> None:

@@ -137,22 +137,25 @@ def is_visible(simulated: list[Json], trusts_reads: bool = True) -> bool:
 
 @dataclass
 class LostWrite:
-    """A read contradicts the writes before it. With `settle`, reads may lag for so many seconds."""
+    """A read contradicts the writes before it. With `settle`, reads may lag for so many seconds.
+
+    Unless `orders_reads` is false, a read must also show what an earlier read has shown."""
 
     settle: float = 0
+    orders_reads: bool = True
 
     def __call__(self, run: Run) -> str | None:
         def first_loss(records: list[Record]) -> str | None:
             reads = [it for it in records if it.op["op"] == "read" and it.is_ok() and (it.op["workload"], it.op["key"]) in keys]
-            return next(filter(None, (contradiction(it, run.records, not self.settle) for it in reads)), None)
+            return next(filter(None, (contradiction(it, run.records, trusts_reads) for it in reads)), None)
 
-        keys = {(it["workload"], it["key"]) for it in run.data["reads"]}
+        keys, trusts_reads = {(it["workload"], it["key"]) for it in run.data["reads"]}, self.orders_reads and not self.settle
         run.settle()
         for _, thread in run.pending:
             thread.join()
         if not any(it.is_ok() and it.op["op"] != "read" for it in run.records):
             raise NotReached("no write was acknowledged")
-        if run.data["simulated"] and not is_visible(run.data["simulated"], not self.settle):
+        if run.data["simulated"] and not is_visible(run.data["simulated"], trusts_reads):
             run.unseen.append("this script looks for a lost write, which no read of the simulated violation shows")
         if not self.settle and (loss := first_loss(run.records)):
             return loss

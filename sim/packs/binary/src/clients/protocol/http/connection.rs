@@ -14,7 +14,7 @@ use std::{
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, ReadBuf};
 
 /// The maximum size of a response, in bytes.
-const RESPONSE_MAX: usize = 16 << 20;
+pub(crate) const RESPONSE_MAX: usize = 16 << 20;
 
 /// The maximum number of headers in a response.
 const HEADERS_MAX: usize = 128;
@@ -31,7 +31,7 @@ pub(crate) struct HttpResponse {
 }
 
 impl HttpResponse {
-    pub(super) fn header(&self, name: &str) -> Option<&str> {
+    pub(crate) fn header(&self, name: &str) -> Option<&str> {
         let mut headers = self.headers.iter();
         let found = headers.find(|(known, _)| known.eq_ignore_ascii_case(name));
         found.map(|(_, value)| value.trim())
@@ -78,6 +78,15 @@ fn malformed(problem: impl fmt::Display) -> io::Error {
     )
 }
 
+/// Returns false if `stream` has ended or has data, of which this consumes a byte.
+pub(crate) async fn is_silent(stream: &mut Box<dyn ByteStream>) -> bool {
+    poll_fn(|cx| {
+        let read = Pin::new(&mut *stream).poll_read(cx, &mut ReadBuf::new(&mut [0]));
+        Poll::Ready(read.is_pending())
+    })
+    .await
+}
+
 impl Connection {
     pub(crate) fn new(stream: Box<dyn ByteStream>) -> Connection {
         Connection {
@@ -89,11 +98,7 @@ impl Connection {
 
     /// Returns false if the server has closed the idle connection, or has sent more on it.
     pub(super) async fn is_open(&mut self) -> bool {
-        poll_fn(|cx| {
-            let read = Pin::new(&mut self.stream).poll_read(cx, &mut ReadBuf::new(&mut [0]));
-            Poll::Ready(read.is_pending())
-        })
-        .await
+        is_silent(&mut self.stream).await
     }
 
     /// Sends a request and reads its response, which has no body if `is_head` is true.

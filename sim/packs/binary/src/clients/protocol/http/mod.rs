@@ -3,28 +3,25 @@
 pub(crate) mod connection;
 mod extract;
 mod network;
+mod pool;
 mod render;
 #[cfg(test)]
 mod tests;
 
 pub(super) use network::Network;
+pub(super) use pool::Pool;
 pub(crate) use render::HttpRequest;
 
 use super::sender::{Attempted, RequestClient};
 use crate::file::{Fields, Http, Meaning, NodeInfo, RequestTemplate};
-use connection::{Connection, HttpResponse};
+use connection::HttpResponse;
 use serde_json::Value as Json;
 use squall_env::LocalInstant;
 use squall_generic::{Action, OpSpec, Request, Response, Returns};
 use squall_history::ClientId;
 use squall_run::retry::AttemptError::{self, Retryable, Unknown};
 use squall_scenario::Params;
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    net::SocketAddr,
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeSet, net::SocketAddr, sync::Arc, time::Duration};
 
 /// The number of redirects that one attempt follows.
 const REDIRECTS_MAX: usize = 5;
@@ -35,8 +32,7 @@ pub(super) struct HttpClient {
     net: Network,
     client: String,
     request_id: String,
-    /// The connections that can be reused.
-    idle: BTreeMap<SocketAddr, Connection>,
+    pool: Pool,
     /// The setup requests that have succeeded, by index and, if they use one, by key.
     prepared: BTreeSet<(usize, String)>,
 }
@@ -62,55 +58,9 @@ impl HttpClient {
             net,
             client: ClientId(ordinal).to_string(),
             request_id: String::new(),
-            idle: BTreeMap::new(),
+            pool: Pool::default(),
             prepared: BTreeSet::new(),
         }
-    }
-
-    /// Sends a request once. An error is retryable only if nothing was sent.
-    async fn exchange(
-        &mut self,
-        request: &HttpRequest,
-        address: SocketAddr,
-        deadline: LocalInstant,
-    ) -> Result<HttpResponse, AttemptError<String>> {
-        let net = self.net.clone();
-        let mut reusable = self.idle.remove(&address);
-        if let Some(connection) = &mut reusable
-            && !connection.is_open().await
-        {
-            reusable = None;
-        }
-        let mut connection = match reusable {
-            Some(connection) => connection,
-            None => match net.until(deadline, net.connect(address)).await {
-                Some(Ok(stream)) => Connection::new(stream),
-                Some(Err(error)) => {
-                    return Err(Retryable(format!("cannot connect to {address}: {error}")));
-                }
-                None => return Err(Retryable(format!("cannot connect to {address}: timed out"))),
-            },
-        };
-        let (bytes, server) = (
-            request.encode(address),
-            self.net.incarnation_at(address.ip()),
-        );
-        let exchange = connection.exchange(&bytes, request.method == "HEAD");
-        let response = match net.until(deadline, exchange).await {
-            // Without framing, the close after a server's death looks like the end of the body.
-            Some(Ok(response))
-                if response.is_unframed && self.net.has_died(address.ip(), server) =>
-            {
-                Err("the node stopped, so its response may be incomplete".to_string())
-            }
-            Some(result) => result.map_err(|error| error.to_string()),
-            None => Err("no response in time".to_string()),
-        };
-        let response = response.map_err(|why| Unknown(format!("{request} to {address}: {why}")))?;
-        if response.keeps_alive && !request.closes() {
-            self.idle.insert(address, connection);
-        }
-        Ok(response)
     }
 
     /// Sends the request of `template`, and follows redirects. `op` is `None` for a setup request.
@@ -124,7 +74,10 @@ impl HttpClient {
         let http = self.http.clone();
         let mut request = HttpRequest::new(&http, template, op, fields);
         for _ in 0..=REDIRECTS_MAX {
-            let response = self.exchange(&request, address, deadline).await?;
+            let response = self
+                .pool
+                .exchange(&self.net, &request, address, deadline)
+                .await?;
             let (status, body) = (response.status, &response.body);
             let meanings = || Meaning::ALL.into_iter().filter(|it| it.applies_to(op));
             let rule = |meaning| {
@@ -266,7 +219,7 @@ impl RequestClient for HttpClient {
     }
 
     fn close(&mut self) {
-        self.idle.clear();
+        self.pool = Pool::default();
     }
 }
 

@@ -1,5 +1,6 @@
-//! The network and the clock of an HTTP client: simulated, or real for `squall record`.
+//! The network and the clock of a built-in client: simulated, or real for `squall record`.
 
+use rand::Rng as _;
 use squall_env::{
     ByteStream, Env, LocalInstant, Net,
     real::{RealNet, TokioEnv},
@@ -20,7 +21,7 @@ pub(in crate::clients::protocol) enum Network {
 }
 
 impl Network {
-    pub(super) fn now(&self) -> LocalInstant {
+    pub(in crate::clients::protocol) fn now(&self) -> LocalInstant {
         match self {
             Network::Simulated(..) => SimEnv::now(),
             Network::Real(_) => TokioEnv::now(),
@@ -28,7 +29,7 @@ impl Network {
     }
 
     /// Returns the result of `future`, or `None` if `deadline` comes first.
-    pub(super) async fn until<F: Future>(
+    pub(in crate::clients::protocol) async fn until<F: Future>(
         &self,
         deadline: LocalInstant,
         future: F,
@@ -39,7 +40,32 @@ impl Network {
         }
     }
 
-    pub(super) async fn connect(&self, address: SocketAddr) -> io::Result<Box<dyn ByteStream>> {
+    /// Returns the nanoseconds since 1970 on the host's own clock.
+    pub(in crate::clients::protocol) fn wall_now(&self) -> i64 {
+        match self {
+            Network::Simulated(..) => SimEnv::wall_now().0,
+            Network::Real(_) => TokioEnv::wall_now().0,
+        }
+    }
+
+    pub(in crate::clients::protocol) fn fill_randomly(&self, bytes: &mut [u8]) {
+        match self {
+            Network::Simulated(..) => SimEnv::rng().fill_bytes(bytes),
+            Network::Real(_) => TokioEnv::rng().fill_bytes(bytes),
+        }
+    }
+
+    pub(in crate::clients::protocol) async fn connect(
+        &self,
+        address: SocketAddr,
+        deadline: LocalInstant,
+    ) -> Result<Box<dyn ByteStream>, String> {
+        let stream = self.until(deadline, self.open(address)).await;
+        let stream = stream.unwrap_or_else(|| Err(io::ErrorKind::TimedOut.into()));
+        stream.map_err(|error| format!("cannot connect to {address}: {error}"))
+    }
+
+    async fn open(&self, address: SocketAddr) -> io::Result<Box<dyn ByteStream>> {
         Ok(match self {
             Network::Simulated(net, _) => Box::new(Net::connect(net, address).await?),
             Network::Real(_) => Box::new(RealNet.connect(address).await?),
@@ -47,7 +73,7 @@ impl Network {
     }
 
     /// Returns the number of the server's boot, if that is known.
-    pub(super) fn incarnation_at(&self, ip: IpAddr) -> Option<u32> {
+    pub(in crate::clients::protocol) fn incarnation_at(&self, ip: IpAddr) -> Option<u32> {
         match self {
             Network::Simulated(net, _) => net.incarnation_at(ip),
             Network::Real(_) => None,
@@ -55,7 +81,11 @@ impl Network {
     }
 
     /// Returns whether this boot of the server has ended, and may have left a response unfinished.
-    pub(super) fn has_died(&self, ip: IpAddr, incarnation: Option<u32>) -> bool {
+    pub(in crate::clients::protocol) fn has_died(
+        &self,
+        ip: IpAddr,
+        incarnation: Option<u32>,
+    ) -> bool {
         let Network::Simulated(net, _) = self else {
             return false;
         };
@@ -64,7 +94,11 @@ impl Network {
     }
 
     /// Returns the address that a redirect names, if it is a node's.
-    pub(super) fn node_address(&self, host: &str, port: u16) -> Option<SocketAddr> {
+    pub(in crate::clients::protocol) fn node_address(
+        &self,
+        host: &str,
+        port: u16,
+    ) -> Option<SocketAddr> {
         let host = host.trim_matches(['[', ']']);
         match self {
             Network::Simulated(net, roles) => {

@@ -1,0 +1,303 @@
+//! The client for Redis and the servers that speak its protocol. It finds the primary as each server
+//! directs it: by a cluster's redirect, a sentinel's response, or a replica's `ROLE`.
+
+use super::{response, stream::Stream, suits_a_replica};
+use crate::{
+    clients::protocol::{http::Network, sender::Attempted},
+    file::RedisOptions,
+    template::Values,
+};
+use bytes::{Buf as _, BytesMut};
+use redis_protocol::resp2::{
+    decode::decode,
+    encode::encode,
+    types::{OwnedFrame as Frame, Resp2Frame as _},
+};
+use serde_json::Value as Json;
+use squall_env::LocalInstant;
+use squall_generic::{Request, Response, Returns};
+use squall_run::retry::AttemptError::{self, Retryable, Unknown};
+use std::{collections::BTreeMap, net::SocketAddr};
+
+/// The number of servers that one attempt visits.
+const VISITS_MAX: usize = 6;
+
+/// The error codes with which a server rejects a command before it starts.
+const NOT_STARTED: [&str; 7] = [
+    "BUSY",
+    "CLUSTERDOWN",
+    "CROSSSLOT",
+    "DENIED",
+    "LOADING",
+    "NOAUTH",
+    "TRYAGAIN",
+];
+
+/// Further such codes, which a script can also get for one of its own commands, after others.
+const REJECTED: [&str; 7] = [
+    "MASTERDOWN",
+    "MISCONF",
+    "NOPERM",
+    "NOREPLICAS",
+    "OOM",
+    "READONLY",
+    "WRONGTYPE",
+];
+
+const CAS: &str = "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end \
+    redis.call('SET', KEYS[1], ARGV[2]) return 1";
+const RELEASE: &str =
+    "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', KEYS[1]) end";
+const TRANSFER: &str = "local from = (redis.call('HGET', KEYS[1], ARGV[1]) or 100) - ARGV[3] \
+    local to = (redis.call('HGET', KEYS[1], ARGV[2]) or 100) + ARGV[3] \
+    if from < 0 then return 0 end redis.call('HSET', KEYS[1], ARGV[1], from, ARGV[2], to) return 1";
+const STEPS: &str = "local all = {} for i, key in ipairs(KEYS) do all[i] = ARGV[i] == '' and \
+    redis.call('LRANGE', key, 0, -1) or redis.call('RPUSH', key, ARGV[i]) end return all";
+
+/// Returns the one command that performs `request`.
+pub(crate) fn command(request: &Request) -> Vec<String> {
+    // The tag puts all lists into one slot, as a transaction in a cluster requires.
+    let list = |key: &str| format!("{{lists}}{key}");
+    let number = |name| request.number(name).unwrap_or_default().to_string();
+    let words = |all: &[&str]| Vec::from_iter(all.iter().map(|it| it.to_string()));
+    let Request {
+        key,
+        value,
+        owner,
+        steps,
+        ..
+    } = request;
+    match request.names() {
+        ("register", "write") => words(&["SET", key, value]),
+        ("register", "cas") => words(&["EVAL", CAS, "1", key, &request.expected, value]),
+        ("register", "delete") => words(&["DEL", key]),
+        ("register" | "counter", "read") => words(&["GET", key]),
+        ("set", "add") => words(&["SADD", key, value]),
+        ("set", "read") => words(&["SMEMBERS", key]),
+        ("counter", "increment") => words(&["INCR", key]),
+        ("queue", "enqueue") => words(&["RPUSH", key, value]),
+        ("queue", "dequeue") => words(&["LPOP", key]),
+        ("lock", "acquire") => words(&["SET", key, owner, "NX"]),
+        ("lock", "release") => words(&["EVAL", RELEASE, "1", key, owner]),
+        ("list-append", "append") => words(&["RPUSH", &list(key), value]),
+        ("list-append", "read") => words(&["LRANGE", &list(key), "0", "-1"]),
+        ("list-append", "txn") => {
+            let mut all = words(&["EVAL", STEPS, &steps.len().to_string()]);
+            all.extend(steps.iter().map(|it| list(&it.key)));
+            all.extend(steps.iter().map(|it| it.value.clone()));
+            all
+        }
+        ("bank", "transfer") => {
+            let [from, to, amount] = ["from", "to", "amount"].map(number);
+            words(&["EVAL", TRANSFER, "1", key, &from, &to, &amount])
+        }
+        ("bank", "read") => words(&["HGETALL", key]),
+        (workload, op) => unreachable!("`{workload}` has no operation `{op}`"),
+    }
+}
+
+/// Returns the error codes which show that `command` had no effect.
+pub(crate) fn failures(command: &[String]) -> impl Iterator<Item = &'static str> {
+    let is_script = command[0] == "EVAL";
+    let rejected = REJECTED.into_iter().filter(move |_| !is_script);
+    NOT_STARTED.into_iter().chain(rejected)
+}
+
+/// Returns the command that logs in, or nothing if there is no password.
+pub(crate) fn login(options: &RedisOptions, values: &Values) -> Vec<String> {
+    let given = options.user.iter().chain(&options.password);
+    let name = options.password.iter().map(|_| "AUTH".to_string());
+    name.chain(given.map(|it| it.expand(values))).collect()
+}
+
+/// A server's reply, or the text of its error.
+type Reply = Result<Json, String>;
+
+fn to_reply(frame: Frame) -> Reply {
+    Ok(match frame {
+        Frame::Error(text) => return Err(text),
+        Frame::SimpleString(bytes) | Frame::BulkString(bytes) => {
+            String::from_utf8_lossy(&bytes).into()
+        }
+        Frame::Integer(number) => number.into(),
+        Frame::Array(items) => items.into_iter().map(to_reply).collect::<Result<_, _>>()?,
+        Frame::Null => Json::Null,
+    })
+}
+
+async fn call(stream: &mut Stream, words: &[impl AsRef<str>]) -> Result<Reply, String> {
+    let words = words.iter().map(|it| Frame::BulkString(it.as_ref().into()));
+    let frame = Frame::Array(words.collect());
+    let mut bytes = vec![0; frame.encode_len(false)];
+    encode(&mut bytes, &frame, false).expect("the buffer has the frame's length");
+    stream.send(&bytes).await?;
+    let next = |buffer: &mut BytesMut| {
+        let decoded = decode(buffer).map_err(|_| "the response is not in Redis's protocol")?;
+        Ok(decoded.map(|(frame, length)| {
+            buffer.advance(length);
+            to_reply(frame)
+        }))
+    };
+    stream.receive(next).await
+}
+
+fn text(value: &Json) -> String {
+    value
+        .as_str()
+        .map_or_else(|| value.to_string(), String::from)
+}
+
+struct Connection {
+    stream: Stream,
+    /// True once the server has been found to be a primary.
+    is_primary: bool,
+}
+
+impl Connection {
+    /// Returns the host and the port of the primary, unless this server may serve `request` itself.
+    async fn referral(&mut self, request: &Request) -> Result<Option<String>, String> {
+        if self.is_primary {
+            return Ok(None);
+        }
+        // A compatible server without replication may lack this command.
+        let role = call(&mut self.stream, &["ROLE"]).await?.unwrap_or_default();
+        let primary = match role[0].as_str() {
+            Some("slave") if suits_a_replica(request) => return Ok(None),
+            Some("slave") => [&role[1], &role[2]].map(text),
+            Some("sentinel") => {
+                let query = ["SENTINEL", "GET-MASTER-ADDR-BY-NAME", &text(&role[1][0])];
+                let found = call(&mut self.stream, &query).await??;
+                [&found[0], &found[1]].map(text)
+            }
+            role => {
+                self.is_primary = role.is_some();
+                return Ok(None);
+            }
+        };
+        Ok(Some(primary.join(":")))
+    }
+}
+
+/// The result of contacting one server.
+enum Visit {
+    Served(Json),
+    /// The host and the port to contact next, and whether that server expects `ASKING`.
+    Referred(String, bool),
+}
+
+pub(super) struct RedisClient {
+    login: Vec<String>,
+    idle: BTreeMap<SocketAddr, Connection>,
+}
+
+impl RedisClient {
+    pub(super) fn new(options: &RedisOptions, values: &Values) -> RedisClient {
+        RedisClient {
+            login: login(options, values),
+            idle: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn close(&mut self) {
+        self.idle.clear();
+    }
+
+    async fn connect(
+        &mut self,
+        net: &Network,
+        address: SocketAddr,
+        deadline: LocalInstant,
+    ) -> Result<Connection, String> {
+        if let Some(mut idle) = self.idle.remove(&address)
+            && idle.stream.resume(deadline).await
+        {
+            return Ok(idle);
+        }
+        let mut stream = Stream::connect(net, address, deadline).await?;
+        if !self.login.is_empty() {
+            // A server without a password, as many sentinels are, responds with `ERR`.
+            match call(&mut stream, &self.login).await {
+                Ok(Err(error)) if error.starts_with("ERR") => {}
+                Ok(Ok(_)) => {}
+                Ok(Err(error)) | Err(error) => {
+                    return Err(format!("cannot log in to {address}: {error}"));
+                }
+            }
+        }
+        Ok(Connection {
+            stream,
+            is_primary: false,
+        })
+    }
+
+    async fn visit(
+        &mut self,
+        (net, request): (&Network, &Request),
+        (address, is_asking): (SocketAddr, bool),
+        deadline: LocalInstant,
+    ) -> Result<Visit, AttemptError<String>> {
+        let command = command(request);
+        let describe = |error: String| format!("{} on {address}: {error}", command[0]);
+        let mut connection = (self.connect(net, address, deadline).await).map_err(Retryable)?;
+        let referral = connection.referral(request).await;
+        if let Some(primary) = referral.map_err(|it| Retryable(describe(it)))? {
+            self.idle.insert(address, connection);
+            return Ok(Visit::Referred(primary, false));
+        }
+        if is_asking {
+            let reply = call(&mut connection.stream, &["ASKING"]).await;
+            reply.flatten().map_err(|it| Retryable(describe(it)))?;
+        }
+        let reply = call(&mut connection.stream, &command).await;
+        let reply = reply.map_err(|it| Unknown(describe(it)))?;
+        // The server may have become a replica.
+        connection.is_primary &= !reply.as_ref().is_err_and(|it| !it.starts_with("MOVED"));
+        self.idle.insert(address, connection);
+        let error = match reply {
+            Ok(value) => return Ok(Visit::Served(value)),
+            Err(error) => error,
+        };
+        match Vec::from_iter(error.split(' '))[..] {
+            [code @ ("MOVED" | "ASK"), _, target] => {
+                Ok(Visit::Referred(target.to_string(), code == "ASK"))
+            }
+            [code, ..] if failures(&command).any(|it| it == code) => {
+                Err(Retryable(describe(error)))
+            }
+            _ => Err(Unknown(describe(error))),
+        }
+    }
+
+    pub(super) async fn attempt(
+        &mut self,
+        net: &Network,
+        request: &Request,
+        address: SocketAddr,
+        deadline: LocalInstant,
+    ) -> Attempted {
+        let mut next = (address, false);
+        for _ in 0..VISITS_MAX {
+            let (target, is_asking) = match self.visit((net, request), next, deadline).await? {
+                Visit::Served(value) => return result(request, &value),
+                Visit::Referred(target, is_asking) => (target, is_asking),
+            };
+            let found = target.rsplit_once(':').and_then(|(host, port)| match host {
+                "" => Some(SocketAddr::new(next.0.ip(), port.parse().ok()?)),
+                host => net.node_address(host, port.parse().ok()?),
+            });
+            let problem = || format!("{} refers to `{target}`, which is not a node", next.0);
+            next = (found.ok_or_else(|| Retryable(problem()))?, is_asking);
+        }
+        Err(Retryable(format!(
+            "{VISITS_MAX} servers in a row referred to another"
+        )))
+    }
+}
+
+fn result(request: &Request, value: &Json) -> Attempted {
+    match request.operation().returns {
+        Returns::Applied | Returns::Grant => Ok(Response::Applied(*value == 1 || *value == "OK")),
+        Returns::Removal if *value == 0 => Ok(Response::Absent),
+        _ => response(request, value),
+    }
+}

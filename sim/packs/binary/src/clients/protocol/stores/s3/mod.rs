@@ -1,0 +1,309 @@
+//! The client for S3. Registers and sets need only plain requests. Every other operation reads an
+//! object, and replaces it on condition that it has not changed.
+
+mod objects;
+mod signature;
+
+pub(crate) use objects::Bucket;
+pub(crate) use signature::Key;
+
+use super::response;
+use crate::{
+    clients::protocol::{
+        HttpRequest,
+        http::{Network, Pool, connection::HttpResponse},
+        sender::Attempted,
+    },
+    file::S3Options,
+    template::Values,
+};
+use serde_json::Value as Json;
+use squall_env::LocalInstant;
+use squall_generic::{Request, Response};
+use squall_machine::WALL_START;
+use squall_run::retry::AttemptError::{self, Permanent, Retryable, Unknown};
+use std::{
+    net::SocketAddr,
+    time::{Duration, SystemTime},
+};
+
+/// The error codes that reject a request before it is performed, from the list in S3's reference.
+/// `SlowDown` and `ServiceUnavailable` are missing, because some nodes may have stored the object.
+pub(crate) const FAILURES: [&str; 12] = [
+    "AccessDenied",
+    "AuthorizationHeaderMalformed",
+    "ConditionalRequestConflict",
+    "EntityTooLarge",
+    "InvalidAccessKeyId",
+    "InvalidBucketName",
+    "MethodNotAllowed",
+    "NoSuchBucket",
+    "NotImplemented",
+    "PreconditionFailed",
+    "RequestTimeTooSkewed",
+    "SignatureDoesNotMatch",
+];
+
+/// The time for which a client leaves a missing bucket to each client before it, up to eight. In
+/// some stores, two concurrent creations make two buckets.
+const CREATION_TURN: Duration = Duration::from_millis(150);
+
+/// The object on which a client tests whether the store obeys conditions.
+const CONDITION_TEST: &str = "conditions";
+
+type Failure = AttemptError<String>;
+
+/// Returns the text of each element called `name` in the XML of a response.
+fn elements(response: &HttpResponse, name: &str) -> Option<Vec<String>> {
+    let document = roxmltree::Document::parse(&response.body).ok()?;
+    let all = document
+        .descendants()
+        .filter(|it| it.tag_name().name() == name);
+    Some(all.map(|it| it.text().unwrap_or_default().into()).collect())
+}
+
+/// A response, with the code of its error.
+struct Reply {
+    response: HttpResponse,
+    code: String,
+    context: String,
+}
+
+impl Reply {
+    /// Returns the response if the request has succeeded.
+    fn success(self) -> Result<HttpResponse, Failure> {
+        let Reply {
+            response,
+            code,
+            context,
+        } = self;
+        if (200..300).contains(&response.status) {
+            return Ok(response);
+        }
+        let text = match elements(&response, "Message") {
+            Some(message) => format!(
+                "{context} returned {} {code}: {}",
+                response.status,
+                message.concat()
+            ),
+            None => format!("{context} returned {response}"),
+        };
+        Err(if FAILURES.contains(&&*code) {
+            Retryable
+        } else {
+            Unknown
+        }(text))
+    }
+
+    /// Like [`success`](Self::success), but returns `None` for a missing object.
+    fn found(self) -> Result<Option<HttpResponse>, Failure> {
+        if self.code == "NoSuchKey" {
+            return Ok(None);
+        }
+        self.success().map(Some)
+    }
+}
+
+/// Turns the error of a request that does not change the workload's data into a failure.
+fn harmless(error: Failure) -> Failure {
+    match error {
+        Unknown(text) => Retryable(text),
+        other => other,
+    }
+}
+
+pub(super) struct S3Client {
+    bucket: Bucket,
+    key: Option<Key>,
+    pool: Pool,
+    /// The nanoseconds by which the nodes' programs see a later date than a client's host.
+    date_offset: i64,
+    /// The time to wait before creating a missing bucket, and the start of that wait.
+    creation: (Duration, Option<LocalInstant>),
+    obeys_conditions: bool,
+}
+
+/// One attempt at one node.
+struct Attempt<'a> {
+    client: &'a mut S3Client,
+    net: &'a Network,
+    address: SocketAddr,
+    deadline: LocalInstant,
+}
+
+impl S3Client {
+    pub(super) fn new(
+        options: &S3Options,
+        values: &Values,
+        date: Option<SystemTime>,
+        ordinal: u32,
+    ) -> S3Client {
+        let date = date.and_then(|it| it.duration_since(SystemTime::UNIX_EPOCH).ok());
+        S3Client {
+            bucket: Bucket(options.bucket.expand(values)),
+            key: Key::of(options, values),
+            pool: Pool::default(),
+            date_offset: date.map_or(0, |it| it.as_nanos() as i64 - WALL_START),
+            creation: (CREATION_TURN * (ordinal.saturating_sub(1) % 8), None),
+            obeys_conditions: false,
+        }
+    }
+
+    pub(super) fn close(&mut self) {
+        self.pool = Pool::default();
+    }
+
+    pub(super) async fn attempt(
+        &mut self,
+        net: &Network,
+        request: &Request,
+        address: SocketAddr,
+        deadline: LocalInstant,
+    ) -> Attempted {
+        let plain = self.bucket.plain(request);
+        let mut attempt = Attempt {
+            client: self,
+            net,
+            address,
+            deadline,
+        };
+        match (plain, request.names()) {
+            (None, _) => attempt.update(request).await,
+            (Some(_), ("set", "read")) => response(request, &attempt.members(&request.key).await?),
+            (Some(plain), (_, "read")) => {
+                let found = attempt.send(&plain).await?.found()?;
+                Ok(Response::Value(found.map(|it| it.body)))
+            }
+            (Some(plain), (_, "delete")) => {
+                let found = attempt.send(&plain).await?.found()?;
+                Ok(found.map_or(Response::Absent, |_| Response::Done))
+            }
+            (Some(plain), _) => attempt
+                .send(&plain)
+                .await?
+                .success()
+                .map(|_| Response::Done),
+        }
+    }
+}
+
+impl Attempt<'_> {
+    async fn exchange(&mut self, request: &HttpRequest) -> Result<Reply, Failure> {
+        let (
+            Attempt {
+                client,
+                net,
+                address,
+                deadline,
+            },
+            mut request,
+        ) = (self, request.clone());
+        if let Some(key) = &client.key {
+            key.sign(
+                &mut request,
+                &address.to_string(),
+                net.wall_now() + client.date_offset,
+            );
+        }
+        let response = (client.pool.exchange(net, &request, *address, *deadline)).await?;
+        let code = (response.status >= 300).then(|| elements(&response, "Code"));
+        Ok(Reply {
+            code: code.flatten().unwrap_or_default().concat(),
+            context: format!("{request} to {address}"),
+            response,
+        })
+    }
+
+    /// Sends `request`. If the bucket is missing, this creates it for the next attempt.
+    async fn send(&mut self, request: &HttpRequest) -> Result<Reply, Failure> {
+        let (reply, now) = (self.exchange(request).await?, self.net.now());
+        let (wait, start) = &mut self.client.creation;
+        if reply.code != "NoSuchBucket" {
+            start.take_if(|_| reply.response.status < 300);
+        } else if now >= *start.get_or_insert(now) + *wait {
+            let created = self.exchange(&self.client.bucket.create()).await;
+            created.and_then(Reply::success).map_err(harmless)?;
+        }
+        Ok(reply)
+    }
+
+    async fn members(&mut self, key: &str) -> Result<Json, Failure> {
+        let (mut all, mut token) = (Vec::new(), None);
+        loop {
+            let request = self.client.bucket.list(key, token.as_deref());
+            let page = self.send(&request).await?.success()?;
+            let malformed = || Unknown(format!("{request} returned no listing: {page}"));
+            elements(&page, "ListBucketResult")
+                .filter(|it| !it.is_empty())
+                .ok_or_else(malformed)?;
+            all.extend(
+                elements(&page, "Key")
+                    .iter()
+                    .flatten()
+                    .map(|it| objects::member(it)),
+            );
+            token = elements(&page, "NextContinuationToken").and_then(|mut it| it.pop());
+            if token.as_ref().is_none_or(String::is_empty) {
+                return Ok(all.into());
+            }
+        }
+    }
+
+    /// Fails if the store ignores conditions, which would otherwise look like lost updates.
+    async fn require_conditions(&mut self) -> Result<(), Failure> {
+        let mut request = self.client.bucket.object("PUT", CONDITION_TEST, Some(""));
+        request.headers.push(("If-None-Match".into(), "*".into()));
+        for _ in 0..2 {
+            let reply = self.send(&request).await?;
+            match &*reply.code {
+                "PreconditionFailed" => {
+                    self.client.obeys_conditions = true;
+                    return Ok(());
+                }
+                "NotImplemented" => break,
+                _ => reply.success()?,
+            };
+        }
+        Err(Permanent(format!(
+            "{} does not obey `If-None-Match`: write `conditional_writes: false` in `protocol`",
+            self.address
+        )))
+    }
+
+    async fn update(&mut self, request: &Request) -> Attempted {
+        loop {
+            let read = self.client.bucket.object("GET", &request.key, None);
+            let found = self
+                .send(&read)
+                .await
+                .and_then(Reply::found)
+                .map_err(harmless)?;
+            let text = found.as_ref().map_or("", |it| &it.body);
+            let invalid = || Retryable(format!("{read} returned the invalid text {text:?}"));
+            let (new, result) = objects::apply(request, text).ok_or_else(invalid)?;
+            let Some(new) = new else {
+                return response(request, &result);
+            };
+            if !self.client.obeys_conditions {
+                self.require_conditions().await.map_err(harmless)?;
+            }
+            let mut write = self.client.bucket.object("PUT", &request.key, Some(&new));
+            write
+                .headers
+                .push(match found.as_ref().map(|it| it.header("etag")) {
+                    Some(Some(tag)) => ("If-Match".into(), tag.into()),
+                    Some(None) => return Err(Retryable(format!("{read} returned no `ETag`"))),
+                    None => ("If-None-Match".into(), "*".into()),
+                });
+            let reply = self.send(&write).await?;
+            let has_changed = [
+                "PreconditionFailed",
+                "ConditionalRequestConflict",
+                "NoSuchKey",
+            ];
+            if !has_changed.contains(&&*reply.code) {
+                return reply.success().and_then(|_| response(request, &result));
+            }
+        }
+    }
+}

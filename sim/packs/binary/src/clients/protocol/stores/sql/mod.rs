@@ -1,0 +1,196 @@
+//! The client for SQL databases.
+
+mod mysql;
+mod postgresql;
+mod reply;
+mod statements;
+
+pub(crate) use reply::{Login, Rules};
+pub(crate) use statements::Statements;
+
+use super::{
+    items::{items, to_result},
+    response,
+    stream::Stream,
+    suits_a_replica,
+};
+use crate::{
+    clients::protocol::{http::Network, sender::Attempted},
+    file::{Dialect, SqlLevel, SqlOptions},
+    template::Values,
+};
+use reply::{Error, Rows};
+use squall_env::LocalInstant;
+use squall_generic::{Request, Response, Returns};
+use squall_run::retry::AttemptError::{Retryable, Unknown};
+use std::{collections::BTreeMap, net::SocketAddr};
+
+pub(crate) fn rules(dialect: Dialect) -> &'static Rules {
+    match dialect {
+        Dialect::Postgresql => &postgresql::RULES,
+        Dialect::Mysql => &mysql::RULES,
+    }
+}
+
+struct Connection {
+    stream: Stream,
+    dialect: Dialect,
+    /// True once the server has been found to accept writes.
+    is_primary: bool,
+    /// True while a statement that commits has no response. After an earlier error, the server
+    /// rolls the transaction back.
+    is_committing: bool,
+}
+
+impl Connection {
+    async fn query(&mut self, sql: &str) -> Result<Rows, Error> {
+        match self.dialect {
+            Dialect::Postgresql => postgresql::query(&mut self.stream, sql).await,
+            Dialect::Mysql => mysql::query(&mut self.stream, sql).await,
+        }
+    }
+
+    /// Returns the result of each statement of the body, or `None` if a condition did not hold.
+    async fn run(
+        &mut self,
+        statements: &Statements,
+        is_conditional: bool,
+    ) -> Result<Option<Vec<Rows>>, Error> {
+        let (is_transaction, mut all) = (!statements.begin.is_empty(), Vec::new());
+        self.is_committing = false;
+        for sql in &statements.begin {
+            self.query(sql).await?;
+        }
+        self.is_committing = !is_transaction;
+        for sql in &statements.body {
+            let rows = self.query(sql).await?;
+            if is_conditional && rows.count == 0 {
+                if is_transaction {
+                    self.query("rollback").await?;
+                }
+                return Ok(None);
+            }
+            all.push(rows);
+        }
+        self.is_committing = true;
+        if is_transaction {
+            self.query("commit").await?;
+        }
+        Ok(Some(all))
+    }
+
+    /// Like [`run`](Self::run), but creates a missing table.
+    async fn perform(
+        &mut self,
+        statements: &Statements,
+        is_conditional: bool,
+    ) -> Result<Option<Vec<Rows>>, Error> {
+        match self.run(statements, is_conditional).await {
+            Err(error) if error.is_among(rules(self.dialect).missing) => {}
+            result => return result,
+        }
+        self.is_committing = false;
+        self.query("rollback").await?;
+        for sql in &statements.create {
+            self.query(sql).await?;
+        }
+        self.run(statements, is_conditional).await
+    }
+}
+
+pub(super) struct SqlClient {
+    dialect: Dialect,
+    login: Login,
+    level: Option<SqlLevel>,
+    idle: BTreeMap<SocketAddr, Connection>,
+}
+
+impl SqlClient {
+    pub(super) fn new(dialect: Dialect, options: &SqlOptions, values: &Values) -> SqlClient {
+        SqlClient {
+            dialect,
+            login: Login::new(dialect, options, values),
+            level: options.level(values),
+            idle: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn close(&mut self) {
+        self.idle.clear();
+    }
+
+    async fn connect(
+        &mut self,
+        net: &Network,
+        address: SocketAddr,
+        deadline: LocalInstant,
+    ) -> Result<Connection, String> {
+        if let Some(mut idle) = self.idle.remove(&address)
+            && idle.stream.resume(deadline).await
+        {
+            return Ok(idle);
+        }
+        let mut stream = Stream::connect(net, address, deadline).await?;
+        let result = match self.dialect {
+            Dialect::Postgresql => postgresql::log_in(&mut stream, &self.login).await,
+            Dialect::Mysql => mysql::log_in(&mut stream, &self.login).await,
+        };
+        result.map_err(|error| format!("cannot log in to {address}: {error}"))?;
+        Ok(Connection {
+            stream,
+            dialect: self.dialect,
+            is_primary: false,
+            is_committing: false,
+        })
+    }
+
+    pub(super) async fn attempt(
+        &mut self,
+        net: &Network,
+        request: &Request,
+        address: SocketAddr,
+        deadline: LocalInstant,
+    ) -> Attempted {
+        let (rules, describe) = (rules(self.dialect), |it| format!("{address}: {it}"));
+        let mut connection = (self.connect(net, address, deadline).await).map_err(Retryable)?;
+        if !connection.is_primary && !suits_a_replica(request) {
+            let rows = connection.query(rules.read_only).await;
+            let cells = rows.map_err(|it| Retryable(describe(it)))?.cells;
+            connection.is_primary = cells == ["off"] || cells == ["0"];
+            if !connection.is_primary {
+                self.idle.insert(address, connection);
+                return Err(Retryable(format!("{address} is read-only")));
+            }
+        }
+        let database = (self.dialect, &*self.login.database);
+        let statements = Statements::of(request, database, self.level);
+        let is_conditional = request.operation().is_conditional();
+        let error = match connection.perform(&statements, is_conditional).await {
+            Ok(rows) => {
+                self.idle.insert(address, connection);
+                return rows.map_or(Ok(Response::Applied(false)), |it| result(request, &it));
+            }
+            Err(error) => error,
+        };
+        let is_unknown = connection.is_committing && !error.is_among(rules.failures);
+        if matches!(error, Error::Server(..)) && connection.query("rollback").await.is_ok() {
+            // The server may have become a replica.
+            connection.is_primary = false;
+            self.idle.insert(address, connection);
+        }
+        Err(if is_unknown { Unknown } else { Retryable }(describe(
+            error,
+        )))
+    }
+}
+
+fn result(request: &Request, all: &[Rows]) -> Attempted {
+    let values = |rows: &Rows| Vec::from_iter(rows.cells.iter().flat_map(|it| items(it)));
+    let value = match request.operation().returns {
+        Returns::Applied | Returns::Grant => true.into(),
+        Returns::Removal if all[0].count == 0 => return Ok(Response::Absent),
+        Returns::Steps => all.iter().map(values).collect(),
+        returns => to_result(returns, all.iter().flat_map(values).collect()),
+    };
+    response(request, &value)
+}
