@@ -3,11 +3,10 @@ format: 1
 name: redis-aof
 about: One Redis server that syncs every write, and often rewrites its append-only file.
 binary: redis-server
-install: { packages: [redis-server, python3] }
+install: { packages: [redis-server] }
 args: [redis.conf]
 params:
   appendfsync: [always, "no"]
-ports: { client: 6379 }
 ready: Ready to accept connections
 files:
   redis.conf: |
@@ -18,7 +17,4 @@ files:
 setup: []
 events:
   log-rewritten: Background AOF rewrite finished successfully
-protocol: json-lines
-client:
-  binary: ./redis_client.py
-  workloads: [set]
+protocol: redis

@@ -3,9 +3,8 @@ format: 1
 name: redis
 about: A Redis primary, two replicas and three sentinels, unmodified.
 binary: redis-server
-install: { packages: [redis-server, python3-redis] }
+install: { packages: [redis-server] }
 args: [redis.conf]
-ports: { client: 6379 }
 ready: Ready to accept connections
 files:
   # Every write is synced before it is acknowledged, and a child process saves a snapshot every 2 s.
@@ -17,14 +16,16 @@ files:
     save 2 1
     repl-diskless-sync-delay 0
 nodes:
-  # These are the roles at the start. A failover changes the primary.
+  # These are the roles at the start. A failover changes the primary, so clients start at a sentinel.
   primary:
     count: 1
+    clients: false
     files:
       redis.conf: |
         include common.conf
   replica:
     count: 2
+    clients: false
     files:
       redis.conf: |
         include common.conf
@@ -49,7 +50,4 @@ events:
   background-save: Background saving terminated with success
   promoted-to-primary: MASTER MODE enabled
   failover: \+switch-master
-protocol: json-lines
-client:
-  binary: ./client.py
-  workloads: [set]
+protocol: redis

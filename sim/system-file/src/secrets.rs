@@ -84,7 +84,9 @@ impl Written {
             match key {
                 "env" => self.variables.extend(named_texts(value)),
                 "protocol" => {
-                    (self.variables).extend(entries(value).flat_map(|it| named_texts(it.1)))
+                    let options = entries(value).flat_map(|it| named_texts(it.1));
+                    // That is only the name of a key.
+                    (self.variables).extend(options.filter(|it| it.0 != "access_key"));
                 }
                 "params" => {}
                 "nodes" => (self.names).extend(entries(value).map(|it| it.0.to_string())),

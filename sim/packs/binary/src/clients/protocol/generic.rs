@@ -78,9 +78,14 @@ impl GenericTransport {
     }
 
     /// Returns `workload` in YAML, with every operation that the client implements and that its
-    /// options allow. Returns `None` if the client does not implement it.
+    /// options allow. Returns `None` if `workloads: all` leaves it out.
     fn full_workload(&self, workload: &WorkloadSpec) -> Option<String> {
         let operations = self.file.document.operations(workload)?;
+        // Nobody has chosen this workload, and its isolation would remain unchecked.
+        let lacks_transactions = workload.operation("txn").is_some() && !operations.contains(&"txn");
+        if lacks_transactions && self.file.document.protocol.store.is_some() {
+            return None;
+        }
         let given = self
             .file
             .document

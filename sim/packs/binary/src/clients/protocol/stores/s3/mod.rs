@@ -48,9 +48,6 @@ pub(crate) const FAILURES: [&str; 12] = [
 /// some stores, two concurrent creations make two buckets.
 const CREATION_TURN: Duration = Duration::from_millis(150);
 
-/// The object on which a client tests whether the store obeys conditions.
-const CONDITION_TEST: &str = "conditions";
-
 type Failure = AttemptError<String>;
 
 /// Returns the text of each element called `name` in the XML of a response.
@@ -120,7 +117,8 @@ pub(super) struct S3Client {
     date_offset: i64,
     /// The time to wait before creating a missing bucket, and the start of that wait.
     creation: (Duration, Option<LocalInstant>),
-    obeys_conditions: bool,
+    /// The object on which to test whether the store obeys conditions, until it has.
+    condition_test: Option<String>,
 }
 
 /// One attempt at one node.
@@ -145,7 +143,7 @@ impl S3Client {
             pool: Pool::default(),
             date_offset: date.map_or(0, |it| it.as_nanos() as i64 - WALL_START),
             creation: (CREATION_TURN * (ordinal.saturating_sub(1) % 8), None),
-            obeys_conditions: false,
+            condition_test: Some(format!("conditions{ordinal}")),
         }
     }
 
@@ -206,6 +204,10 @@ impl Attempt<'_> {
             );
         }
         let response = (client.pool.exchange(net, &request, *address, *deadline)).await?;
+        // A server that has not read the body may close the connection without saying so.
+        if response.status >= 300 && request.body.is_some() {
+            client.close();
+        }
         let code = (response.status >= 300).then(|| elements(&response, "Code"));
         Ok(Reply {
             code: code.flatten().unwrap_or_default().concat(),
@@ -251,13 +253,16 @@ impl Attempt<'_> {
 
     /// Fails if the store ignores conditions, which would otherwise look like lost updates.
     async fn require_conditions(&mut self) -> Result<(), Failure> {
-        let mut request = self.client.bucket.object("PUT", CONDITION_TEST, Some(""));
+        let Some(name) = &self.client.condition_test else {
+            return Ok(());
+        };
+        let mut request = self.client.bucket.object("PUT", name, Some(""));
         request.headers.push(("If-None-Match".into(), "*".into()));
         for _ in 0..2 {
             let reply = self.send(&request).await?;
             match &*reply.code {
                 "PreconditionFailed" => {
-                    self.client.obeys_conditions = true;
+                    self.client.condition_test = None;
                     return Ok(());
                 }
                 "NotImplemented" => break,
@@ -284,9 +289,7 @@ impl Attempt<'_> {
             let Some(new) = new else {
                 return response(request, &result);
             };
-            if !self.client.obeys_conditions {
-                self.require_conditions().await.map_err(harmless)?;
-            }
+            self.require_conditions().await.map_err(harmless)?;
             let mut write = self.client.bucket.object("PUT", &request.key, Some(&new));
             write
                 .headers

@@ -1,0 +1,6 @@
+format: 1
+name: stores-calm
+about: Every workload that the protocol supports, without faults.
+system: generic
+workloads: all
+duration: 1s
