@@ -30,6 +30,8 @@ mod dead_threads;
 mod debugger;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod dependencies;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod deployment;
 mod determinism;
 mod docs;
 mod empty_runs;

@@ -173,9 +173,11 @@ fn every_scenario_in_the_reference_runs() {
 }
 
 fn assert_example_has_an_effect(kind: &faults::FaultKind) {
-    // Only a system file has actions and threads. The modules `setup` and `preemption` test them.
+    // Only a system file has actions, threads and DNS. The modules `setup`, `preemption` and
+    // `deployment` test them.
     if kind.requires(faults::Requirement::Actions)
         || kind.requires(faults::Requirement::MachineCode)
+        || kind.requires(faults::Requirement::Dns)
     {
         return;
     }

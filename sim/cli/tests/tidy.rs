@@ -819,6 +819,7 @@ fn registry_entries_are_documented_and_their_examples_parse() {
             .filter(|_| pack.gives() == squall_run::Capabilities::EVERYTHING)
             .filter(|kind| !kind.requires(faults::Requirement::Actions))
             .filter(|kind| !kind.requires(faults::Requirement::MachineCode))
+            .filter(|kind| !kind.requires(faults::Requirement::Dns))
         {
             assert!(
                 kind.about().ends_with('.') && !kind.arguments().is_empty(),

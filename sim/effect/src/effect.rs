@@ -2,7 +2,8 @@
 //! the simulation.
 
 use crate::{
-    Admin, ArmedFailpoint, ClockChange, Damage, DiskChange, Http2Change, LinkChange, Order, Signal,
+    Admin, ArmedFailpoint, ClockChange, Damage, DiskChange, DnsChange, Http2Change, LinkChange,
+    NewAddress, Order, Signal,
 };
 use squall_history::{ClientId, Link, NodeId, Party, PowerLoss};
 
@@ -40,6 +41,27 @@ pub enum Effect {
     Accept {
         /// The node that accepts connections again.
         node: NodeId,
+    },
+    /// Degrades the responses to a node's DNS queries. The changes of overlapping faults combine.
+    DegradeDns {
+        /// The node whose queries are affected.
+        node: NodeId,
+        /// The degradation to apply.
+        change: DnsChange,
+    },
+    /// Undoes a [`DegradeDns`](Effect::DegradeDns).
+    RestoreDns {
+        /// The node whose queries were affected.
+        node: NodeId,
+        /// The degradation to undo.
+        change: DnsChange,
+    },
+    /// Gives another address to each of these nodes that is down. They keep it after the heal.
+    Readdress {
+        /// The nodes, which may take each other's addresses.
+        nodes: Vec<NodeId>,
+        /// The address that each gets.
+        address: NewAddress,
     },
     /// Kills a node's process, or cuts its host's power.
     Kill {
@@ -192,7 +214,7 @@ impl From<Order> for Effect {
 
 impl Effect {
     /// Returns the node or client that the effect applies to, or `None` if the effect changes
-    /// links, changes the load, adds a node or is an order.
+    /// links or addresses, changes the load, adds a node or is an order.
     pub fn party(&self) -> Option<Party> {
         match self {
             Effect::Cut(_)
@@ -204,6 +226,7 @@ impl Effect {
             | Effect::RestoreLoad { .. }
             | Effect::Grow
             | Effect::GrowByLearner
+            | Effect::Readdress { .. }
             | Effect::Order(_) => None,
             Effect::Pause { party }
             | Effect::Resume { party }
@@ -214,6 +237,8 @@ impl Effect {
             }
             Effect::Refuse { node }
             | Effect::Accept { node }
+            | Effect::DegradeDns { node, .. }
+            | Effect::RestoreDns { node, .. }
             | Effect::Kill { node, .. }
             | Effect::Stop { node, .. }
             | Effect::Boot { node }
@@ -236,6 +261,7 @@ impl Effect {
             Effect::Cut(links) => Effect::Heal(links),
             Effect::DegradeLink { links, change } => Effect::RestoreLink { links, change },
             Effect::Refuse { node } => Effect::Accept { node },
+            Effect::DegradeDns { node, change } => Effect::RestoreDns { node, change },
             Effect::Pause { party } => Effect::Resume { party },
             Effect::DegradeDisk { node, change } => Effect::RestoreDisk { node, change },
             Effect::EndClient { client, .. } => Effect::StartClient { client },
@@ -248,6 +274,8 @@ impl Effect {
             | Effect::RestoreLink { .. }
             | Effect::ResetConnections(_)
             | Effect::Accept { .. }
+            | Effect::RestoreDns { .. }
+            | Effect::Readdress { .. }
             | Effect::Kill { .. }
             | Effect::Stop { .. }
             | Effect::Boot { .. }
@@ -272,12 +300,14 @@ impl Effect {
     /// Returns whether a degradation starts or ends. While one is active, no quorum counts as healthy.
     pub fn degradation(&self) -> Option<Degradation> {
         match self {
-            Effect::DegradeLink { .. } | Effect::DegradeDisk { .. } | Effect::Arm { .. } => {
-                Some(Degradation::Starts)
-            }
-            Effect::RestoreLink { .. } | Effect::RestoreDisk { .. } | Effect::Disarm { .. } => {
-                Some(Degradation::Ends)
-            }
+            Effect::DegradeLink { .. }
+            | Effect::DegradeDisk { .. }
+            | Effect::DegradeDns { .. }
+            | Effect::Arm { .. } => Some(Degradation::Starts),
+            Effect::RestoreLink { .. }
+            | Effect::RestoreDisk { .. }
+            | Effect::RestoreDns { .. }
+            | Effect::Disarm { .. } => Some(Degradation::Ends),
             Effect::Http2 { change, .. } => match change {
                 Http2Change::Limit { .. } | Http2Change::StopReading => Some(Degradation::Starts),
                 Http2Change::Unlimit { .. } | Http2Change::ReadOn => Some(Degradation::Ends),
@@ -289,6 +319,7 @@ impl Effect {
             | Effect::Heal(_)
             | Effect::Refuse { .. }
             | Effect::Accept { .. }
+            | Effect::Readdress { .. }
             | Effect::Clock { .. }
             | Effect::Pause { .. }
             | Effect::Resume { .. }

@@ -39,6 +39,10 @@ impl Effect {
                 links.retain(|link| *link != (one, other) && *link != (other, one));
                 (!links.is_empty()).then_some(self)
             }
+            (Effect::Readdress { nodes, .. }, Exemption::Party(spared)) => {
+                nodes.retain(|node| Party::Node(*node) != spared);
+                (!nodes.is_empty()).then_some(self)
+            }
             // A membership request does not harm the node that receives it.
             (
                 Effect::Admin {

@@ -3,7 +3,7 @@
 
 use crate::{ClientId, NodeId};
 use serde::{Deserialize, Serialize};
-use std::fmt;
+use std::{fmt, net::Ipv4Addr};
 
 /// A simulated host: either a node or a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -227,6 +227,16 @@ pub enum Change {
         /// The effect's description.
         text: String,
     },
+    /// The host gets another address.
+    Address {
+        /// The address that it has afterwards.
+        ip: Ipv4Addr,
+    },
+    /// The responses to the host's DNS queries are degraded.
+    Dns {
+        /// A description of the degradation.
+        how: String,
+    },
 }
 
 /// A change that a fault made, or tried to make. Reports show effects, but checkers never see them.
@@ -346,6 +356,10 @@ impl fmt::Display for Effect {
             }
             Change::Refuse if stopped => write!(f, "{targets} accepts connections again")?,
             Change::Refuse => write!(f, "{targets} refuses new connections")?,
+            Change::Address { ip } if self.took_effect() => {
+                write!(f, "{targets} gets the address {ip}")?
+            }
+            Change::Address { ip } => return write!(f, "{targets} keeps the address {ip}"),
             Change::Kill => write!(f, "kill {targets}")?,
             Change::Stop { signal } => write!(f, "stop {targets} ({signal})")?,
             Change::PowerLoss {
@@ -387,7 +401,7 @@ impl fmt::Display for Effect {
                     write!(f, ": {count}")?;
                 }
             }
-            Change::Disk { how } => write!(
+            Change::Disk { how } | Change::Dns { how } => write!(
                 f,
                 "{targets}: {}{how}",
                 if stopped { "ended: " } else { "" }

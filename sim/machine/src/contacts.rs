@@ -56,14 +56,15 @@ pub struct Responses {
 }
 
 impl Responses {
-    /// Returns the responses that followed `earlier`.
+    /// Returns the responses that followed `earlier`. A node's counts may have fallen, if another node
+    /// has taken its address.
     pub fn since(self, earlier: Responses) -> Responses {
         Responses {
-            requests: self.requests - earlier.requests,
-            reads: self.reads - earlier.reads,
-            refusals: self.refusals - earlier.refusals,
-            breaks: self.breaks - earlier.breaks,
-            closes: self.closes - earlier.closes,
+            requests: self.requests.saturating_sub(earlier.requests),
+            reads: self.reads.saturating_sub(earlier.reads),
+            refusals: self.refusals.saturating_sub(earlier.refusals),
+            breaks: self.breaks.saturating_sub(earlier.breaks),
+            closes: self.closes.saturating_sub(earlier.closes),
             is_awaited: self.is_awaited && self.requests > earlier.requests,
         }
     }

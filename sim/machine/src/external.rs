@@ -56,6 +56,11 @@ impl Process {
         nics.map(|nic| (nic.label.clone(), nic.ip)).collect()
     }
 
+    /// Returns the address that the process's host had at the start of the run, which identifies it.
+    pub fn first_ip(&self) -> std::net::Ipv4Addr {
+        self.machine().lock().1.net.nics[self.host].first_ip
+    }
+
     /// Returns the seed of [`Process::stream`], which changes when the machine is reseeded.
     pub fn seed(&self) -> u64 {
         self.machine().lock().1.seed

@@ -144,7 +144,9 @@ impl Machine {
 
     /// Starts a fault of the network of `host`.
     pub fn start_host_fault(&self, host: HostId, fault: HostFault) {
-        self.lock().1.net.host_faults[host.0].start(fault);
+        let (_, mut state) = self.lock();
+        let directory = state.net.records();
+        state.net.host_faults[host.0].start(fault, directory);
     }
 
     /// Reverts one call of [`start_host_fault`](Self::start_host_fault).

@@ -120,10 +120,11 @@ pub use hosting::{ThreadWrapper, set_thread_wrapper};
 pub use ids::HostId;
 pub use machine::{Machine, MachineConfig};
 pub use net::{
-    BACKLOG, BROADCAST, Binding, CONNECT_TIMEOUT, CutOff, CutOffKind, Datagram, HostFault,
-    Interceptor, Keepalive, Lingering, LinkProfile, MessageSelector, RETRANSMIT_TIMEOUT, RTO_MAX,
-    RTO_MIN, RelayedWrite, SentMessage, SimListener, SimNet, SimStream, SimUdpSocket, StreamStatus,
-    TcpInfo, TcpOptions, TcpState, USER_TIMEOUT, UdpOptions, WINDOW, host_ipv6, is_broadcast,
+    BACKLOG, BROADCAST, Binding, CONNECT_TIMEOUT, CutOff, CutOffKind, Datagram, DnsView, HostFault,
+    HostRecord, Interceptor, Keepalive, Lingering, LinkProfile, MessageSelector, ProcessId,
+    RETRANSMIT_TIMEOUT, RTO_MAX, RTO_MIN, RelayedWrite, SentMessage, SimListener, SimNet,
+    SimStream, SimUdpSocket, Standing, StreamStatus, TcpInfo, TcpOptions, TcpState, USER_TIMEOUT,
+    UdpOptions, WINDOW, host_ipv6, is_broadcast,
 };
 pub use preemption::ActivePreemption;
 pub use process::{Process, SimJoin, take_panic};

@@ -8,6 +8,7 @@ pub(crate) mod command_host;
 pub(crate) mod connect;
 pub(crate) mod driver;
 pub(crate) mod due_time;
+pub(crate) mod following;
 pub(crate) mod op_queue;
 pub(crate) mod processes;
 pub(crate) mod progress;

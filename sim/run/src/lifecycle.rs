@@ -75,6 +75,8 @@ pub(crate) struct NodeState {
     pub(crate) health_check: Option<HealthCheck>,
     /// True if the node can write to a volume that its own disk faults do not reach.
     pub(crate) has_volume_without_faults: bool,
+    /// The latest contents that the system file has given each of its `files` that may change.
+    pub(crate) written_files: BTreeMap<String, Vec<u8>>,
     requested_restarts: u32,
     /// True while a fault makes the disk return errors or, for a binary, makes it full.
     is_failing: bool,

@@ -3,13 +3,13 @@
 
 use crate::{
     context::RunContext,
+    deployment::{Contacts, addresses},
     hosting::Hosting,
     lifecycle::{Lifecycle, NodeState, SharedState},
     pack::{CommandHandler, NodeContext, NodeHooks, Pack, Reporter},
     restarts::RestartQueue,
     thresholds::FINAL_QUERY_OVERTIME,
 };
-use squall_collections::Collect;
 use squall_effect::{Admin, AdminError, Party, budget::Voters};
 use squall_history::{
     Effect, EffectChange as Change, EffectResult, EntryKind, Event, FaultRef, NodeId, Observation,
@@ -26,9 +26,6 @@ use std::{
     },
     time::Duration,
 };
-
-/// The port on which every node listens.
-const PORT: u16 = 2379;
 
 /// The maximum number of nodes that may join during a run. Once that many have been started,
 /// further `grow` faults add no node.
@@ -53,10 +50,10 @@ pub(crate) struct Membership {
     context: Arc<RunContext>,
     pack: Arc<dyn Pack>,
     /// The cluster's initial nodes.
-    founders: BTreeMap<NodeId, SocketAddr>,
-    /// The addresses of the initial nodes and of the reserve nodes, which may join the cluster
-    /// later.
-    hosts: BTreeMap<NodeId, SocketAddr>,
+    founders: Vec<NodeId>,
+    /// The initial nodes and the reserve nodes, which may join the cluster later.
+    hosts: Vec<NodeId>,
+    serving: Contacts,
     /// The number of nodes that have been started to join the cluster during the run.
     joined: AtomicU32,
     /// The nodes whose removal has been requested.
@@ -66,21 +63,29 @@ pub(crate) struct Membership {
     restarts: Arc<RestartQueue>,
     /// A token of which each running action, and a setup during faults, holds a clone.
     pub(crate) commands: Arc<()>,
+    /// A token of which each change by `membership` commands holds a clone, until it is complete.
+    pub(crate) changes: Arc<()>,
 }
 
 impl Membership {
     pub(crate) fn new(context: Arc<RunContext>, pack: Arc<dyn Pack>) -> Membership {
         let (machine, size) = (&context.machine, context.plan.nodes());
         let ids = (1..=machine.config().nodes).map(NodeId);
-        let hosts: BTreeMap<NodeId, SocketAddr> = ids
-            .clone()
-            .map(|id| (id, machine.addr(machine.node(id), PORT)))
-            .collect_map();
-        let founders = hosts
-            .iter()
-            .filter(|(id, _)| id.0 <= size)
-            .map(|(id, addr)| (*id, *addr))
-            .collect();
+        let hosts = Vec::from_iter(ids.clone());
+        let founders = hosts[..size as usize].to_vec();
+        let mut serving = Contacts {
+            machine: machine.clone(),
+            nodes: hosts.clone(),
+        };
+        let binary = context.plan.profile().binary.as_ref();
+        let member_role = binary.and_then(|binary| binary.member_role);
+        for (index, RoleNodes { role, nodes }) in context.plan.roles(size).iter().enumerate() {
+            let has_role =
+                |id: &NodeId| nodes.contains(id) || (id.0 > size && member_role == Some(index));
+            serving
+                .nodes
+                .retain(|id| role.serves_clients || !has_role(id));
+        }
         let states = ids.clone().map(|id| (id, SharedState::default())).collect();
         let hooks = ids.map(|id| (id, Arc::default())).collect();
         Membership {
@@ -88,12 +93,14 @@ impl Membership {
             pack,
             founders,
             hosts,
+            serving,
             joined: AtomicU32::new(0),
             leaving: Mutex::default(),
             hooks,
             states: Arc::new(states),
             restarts: Arc::default(),
             commands: Arc::default(),
+            changes: Arc::default(),
         }
     }
 
@@ -121,10 +128,10 @@ impl Membership {
     pub(crate) async fn require_readiness(&self) {
         let machine = &self.context.machine;
         let was_ready = |id: &NodeId| self.state(*id).was_ever_ready;
-        if !self.context.plan.planned_faults().is_empty() && self.founders.keys().any(was_ready) {
+        if !self.context.plan.planned_faults().is_empty() && self.founders.iter().any(was_ready) {
             return;
         }
-        for id in self.founders.keys().filter(|id| !was_ready(id)) {
+        for id in self.founders.iter().filter(|id| !was_ready(id)) {
             let diagnosis = self.state(*id).starting.as_ref().map(|describe| describe());
             if let (Some(text), Some(process)) = (diagnosis, machine.process(machine.node(*id))) {
                 self.context.note_failed_start(*id);
@@ -140,13 +147,13 @@ impl Membership {
     }
 
     /// Returns the address of every node, including those that may join the cluster later.
-    pub(crate) fn hosts(&self) -> &BTreeMap<NodeId, SocketAddr> {
-        &self.hosts
+    pub(crate) fn hosts(&self) -> BTreeMap<NodeId, SocketAddr> {
+        addresses(&self.context.machine, self.hosts.iter().copied())
     }
 
     /// Returns the cluster's initial nodes.
     pub(crate) fn founders(&self) -> Vec<NodeId> {
-        self.founders.keys().copied().collect()
+        self.founders.clone()
     }
 
     /// Starts a node, unless it is already running.
@@ -163,9 +170,9 @@ impl Membership {
         machine.boot(host, |process| {
             let node = NodeContext {
                 id,
-                members: self.founders.clone(),
-                hosts: self.hosts.clone(),
-                joins: !self.founders.contains_key(&id) || machine.was_wiped(host),
+                members: addresses(machine, self.founders()),
+                hosts: self.hosts(),
+                joins: !self.founders.contains(&id) || machine.was_wiped(host),
                 cluster: self.context.plan.cluster.clone(),
                 net: SimNet::current(),
                 disk: SimDisk::current(),
@@ -210,17 +217,18 @@ impl Membership {
 
     /// Returns the nodes that clients may contact, with their addresses.
     pub(crate) fn contacts(&self) -> BTreeMap<NodeId, SocketAddr> {
-        let (plan, mut contacts) = (&self.context.plan, self.hosts.clone());
-        for RoleNodes { role, nodes } in plan.roles(plan.nodes()) {
-            contacts.retain(|id, _| role.serves_clients || !nodes.contains(id));
-        }
-        contacts
+        self.serving.current()
+    }
+
+    /// Returns the nodes whose roles serve clients, including those that are not members.
+    pub(crate) fn serving(&self) -> &Contacts {
+        &self.serving
     }
 
     /// Returns every node that has been started.
     pub(crate) fn started(&self) -> Vec<NodeId> {
         let count = self.founders.len() + self.joined.load(Ordering::Relaxed) as usize;
-        self.hosts.keys().copied().take(count).collect()
+        self.hosts.iter().copied().take(count).collect()
     }
 
     /// Returns the started nodes that are in the last reported membership, or all of them if none
@@ -260,7 +268,7 @@ impl Membership {
     pub(crate) fn voters(&self) -> BTreeSet<NodeId> {
         let reported = self.context.recorder.voters();
         if reported.is_empty() {
-            self.founders.keys().copied().collect()
+            self.founders.iter().copied().collect()
         } else {
             reported
         }
@@ -272,6 +280,11 @@ impl Membership {
         self.joined.load(Ordering::Relaxed) > 0 || !self.leaving().is_empty()
     }
 
+    /// Returns whether `membership` commands are making a change, or are about to.
+    pub(crate) fn has_open_change(&self) -> bool {
+        Arc::strong_count(&self.changes) > 1
+    }
+
     /// Returns the ids of the nodes whose removal has been requested.
     pub(crate) fn leaving_voters(&self) -> Voters {
         self.leaving().iter().map(|id| u64::from(id.0)).collect()
@@ -280,15 +293,28 @@ impl Membership {
     /// Starts a new node on the next reserved host, and requests that the cluster add it. `request`
     /// creates that request for the new node.
     pub(crate) fn grow(&self, fault: &FaultRef, request: fn(NodeId) -> Admin) {
-        let joined = self.joined.load(Ordering::Relaxed) as usize;
-        let Some((&node, _)) = self.hosts.iter().nth(self.founders.len() + joined) else {
-            return self
-                .context
-                .record_effect(fault, vec![], Change::Join, EffectResult::NoTarget);
+        let Some(node) = self.next_reserve(fault) else {
+            return;
         };
-        self.joined.fetch_add(1, Ordering::Relaxed);
         let request = request(node);
         self.state(node).stays_learner = matches!(request, Admin::AddLearner { .. });
+        self.start_reserve(fault, node);
+        self.request_change(fault, node, request);
+    }
+
+    /// Returns the next node that can join. If there is none, records that `fault` has no target.
+    pub(crate) fn next_reserve(&self, fault: &FaultRef) -> Option<NodeId> {
+        let next = self.hosts.get(self.started().len()).copied();
+        if next.is_none() {
+            self.context
+                .record_effect(fault, vec![], Change::Join, EffectResult::NoTarget);
+        }
+        next
+    }
+
+    /// Starts the node that [`Self::next_reserve`] has returned.
+    pub(crate) fn start_reserve(&self, fault: &FaultRef, node: NodeId) {
+        self.joined.fetch_add(1, Ordering::Relaxed);
         self.boot(node);
         self.context.record_effect(
             fault,
@@ -296,7 +322,6 @@ impl Membership {
             Change::Join,
             EffectResult::Applied,
         );
-        self.request_change(fault, node, request);
     }
 
     /// Requests the promotion of each of `nodes` that is a learner in the last reported membership.
@@ -318,9 +343,30 @@ impl Membership {
 
     /// Requests that the cluster remove a node.
     pub(crate) fn shrink(&self, fault: &FaultRef, node: NodeId) {
-        self.leaving().insert(node);
-        self.state(node).is_leaving = true;
+        self.set_leaving(node, true);
         self.request_change(fault, node, Admin::RemoveMember { node });
+    }
+
+    /// Notes that the removal of a node has been requested, or that the request was never sent.
+    pub(crate) fn set_leaving(&self, node: NodeId, is_leaving: bool) {
+        self.leaving().retain(|other| *other != node);
+        self.leaving().extend(is_leaving.then_some(node));
+        self.state(node).is_leaving = is_leaving;
+    }
+
+    /// Returns the position of the role that `membership` commands change, if there are roles.
+    pub(crate) fn member_role(&self) -> Option<usize> {
+        self.context.plan.profile().binary.as_ref()?.member_role
+    }
+
+    /// Returns the started nodes of the role at this position, including those that have joined.
+    pub(crate) fn nodes_of_role(&self, role: usize) -> Vec<NodeId> {
+        let plan = &self.context.plan;
+        let mut nodes = plan.roles(plan.nodes()).swap_remove(role).nodes;
+        if self.member_role() == Some(role) {
+            nodes.extend(&self.started()[self.founders.len()..]);
+        }
+        nodes
     }
 
     /// Sends a membership change for the node `about` to the leader. If there is no leader to send

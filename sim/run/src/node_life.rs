@@ -77,6 +77,12 @@ impl Lifecycle {
         })
     }
 
+    /// Remembers the contents that a system file gives the file at `path`, and returns the previous ones.
+    pub fn replace_written_file(&self, path: &str, contents: Vec<u8>) -> Option<Vec<u8>> {
+        let mut state = self.state.lock();
+        state.written_files.insert(path.to_string(), contents)
+    }
+
     /// Reports that the program cannot use its data.
     pub fn distrust_data(&self) {
         self.state.lock().is_data_suspect = true;

@@ -378,7 +378,7 @@ impl NodeContext {
         self.reporter.context.plan.cpus()
     }
 
-    /// Registers the handler for setup steps, actions and checks. Its future runs as a task of the
+    /// Registers the handler for the commands of a system file. Its future runs as a task of the
     /// node, and must complete within a bounded time.
     pub fn on_command(
         &self,

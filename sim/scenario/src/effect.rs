@@ -2,8 +2,8 @@
 //! fault into effects.
 
 pub use squall_effect::{
-    Admin, ArmedFailpoint, ClockChange, Damage, DiskAccess, DiskChange, Effect, Errno,
-    FailpointAction, Link, LinkChange, Party, PowerLoss, Signal,
+    Admin, ArmedFailpoint, ClockChange, Damage, DiskAccess, DiskChange, DnsChange, DnsError,
+    Effect, Errno, FailpointAction, Link, LinkChange, NewAddress, Party, PowerLoss, Signal,
 };
 use squall_history::{ClientId, NodeId, ReplicaGroup};
 use std::collections::BTreeMap;

@@ -82,8 +82,8 @@ pub use topology::Topology;
 pub use values::{Number, Probability, SampledSpan, Span, format_duration};
 pub use vocabulary::{
     AllowedParams, BinarySystem, Capabilities, CommandPhase, CommandSpec, DeclaredInvariant,
-    Decoder, EventInfo, Failpoint, Framing, GracefulRestarts, Guarantees, HolderTarget, NamedItem,
-    NodeRole, Params, Placement, Precondition, Profile, RoleNodes, Service, Vocabulary,
+    Decoder, EventInfo, Failpoint, Framing, GracefulRestarts, Guarantees, HolderTarget, JoinMoment,
+    NamedItem, NodeRole, Params, Placement, Precondition, Profile, RoleNodes, Service, Vocabulary,
     profile::KnownMethods,
 };
 pub use yaml::{

@@ -95,7 +95,7 @@ impl Reachability {
     }
 
     fn changes_members(&self) -> bool {
-        self.profile.capabilities.admin && self.has_fault(&[Family::Membership])
+        self.profile.can_change_members() && self.has_fault(&[Family::Membership])
     }
 
     fn may_add_learner(&self, scenario: &Spec) -> bool {
@@ -153,6 +153,18 @@ impl Reachability {
                 self.profile.capabilities.log || is_reported,
                 "this system does not report log or snapshot events",
             ),
+            Event::MemberAdded | Event::MemberRemoved if self.profile.has_member_commands() => (
+                self.has_fault(&[Membership]),
+                "no fault (`grow`, `shrink`, `replace`) changes the membership",
+            ),
+            Event::MembershipProposed | Event::MembershipTruncated | Event::MemberPromoted
+                if self.profile.has_member_commands() =>
+            {
+                (
+                    false,
+                    "the commands in `membership` show only when a change is complete",
+                )
+            }
             Event::MemberAdded
             | Event::MemberRemoved
             | Event::MembershipProposed
@@ -350,6 +362,9 @@ impl Spec {
         if kind.requires(Requirement::MachineCode) && self.profile.binary.is_none() {
             return Some("only the binaries of a system file have threads to stall");
         }
+        if kind.requires(Requirement::Dns) && self.profile.binary.is_none() {
+            return Some("only the binaries of a system file use DNS");
+        }
         unsupported.or_else(|| why_inapplicable(kind.family, self))
     }
 }
@@ -457,7 +472,7 @@ impl ScenarioFile {
 
     fn may_have_peers(&self) -> bool {
         self.cluster.nodes.0 != [1]
-            || self.profile.capabilities.admin && Reachability::of(self).changes_members()
+            || self.profile.can_change_members() && Reachability::of(self).changes_members()
     }
 }
 
@@ -478,6 +493,10 @@ fn why_inapplicable(family: Family, scenario: &Spec) -> Option<&'static str> {
         Family::Shards if !is_sharded(scenario) => {
             Some("there is only one replica group; set `cluster.shards` to 2 or more")
         }
+        Family::Membership if scenario.profile.has_member_commands() => None,
+        Family::Membership if !gives.admin && scenario.profile.binary.is_some() => {
+            Some("the system file has no `membership`, whose commands add and remove nodes")
+        }
         Family::Admin | Family::Membership if !gives.admin => {
             Some("this system does not accept administrative requests")
         }
@@ -487,6 +506,18 @@ fn why_inapplicable(family: Family, scenario: &Spec) -> Option<&'static str> {
         }
         Family::Disk if !gives.durable => Some("this system writes nothing to its disk"),
         _ => None,
+    }
+}
+
+/// Returns the reason why the nodes cannot get other addresses and the fix, or `None` if they can.
+fn why_addresses_are_fixed(scenario: &Spec) -> Option<(&'static str, &'static str)> {
+    match &scenario.profile.binary {
+        Some(binary) => Some((binary.fixed_addresses?, "remove this key")),
+        None if scenario.system_file().is_some() => None,
+        None => Some((
+            "the nodes of an in-process system have fixed addresses",
+            NEEDS_SYSTEM_FILE,
+        )),
     }
 }
 
@@ -690,6 +721,20 @@ fn check_faults(
             let reason = "the system file has no `upgrade` section";
             report(place, "`upgrade` has no effect here", reason, MISSING);
         }
+        if fault.fault.facts().changes_address
+            && let Some((reason, help)) = why_addresses_are_fixed(scenario)
+        {
+            report(place, "`address` is not supported here", reason, help);
+        }
+        if fault.fault.facts().adds_learner && scenario.profile.has_member_commands() {
+            let reason = "the commands in `membership` add only full members";
+            report(
+                place,
+                "`learner` is not supported here",
+                reason,
+                "remove this key",
+            );
+        }
         if fault.fault.facts().process.is_some() && is_in_process {
             report(
                 place,
@@ -768,6 +813,16 @@ fn check_swarm(
                     "the swarm draws no `kill`, `stop` or `pause`",
                     MISSING,
                 );
+            }
+        }
+        if !scenario.swarm_shape.addresses.0.is_empty() {
+            let what = "`addresses` has no effect here";
+            let mut drawn = scenario.applicable_swarm_kinds().into_iter();
+            if let Some((reason, help)) = why_addresses_are_fixed(scenario) {
+                report(&place, what, reason, help);
+            } else if !drawn.any(|kind| faults::WITH_ADDRESS.contains(&kind)) {
+                let reason = "the swarm draws no `kill`, `restart`, `stop` or `rolling-restart`";
+                report(&place, what, reason, MISSING);
             }
         }
         for vary in &swarm.vary.0 {

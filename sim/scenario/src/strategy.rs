@@ -4,6 +4,7 @@
 //! applies, before it starts the next step. A strategy draws from streams with labels of its
 //! own, so it does not change what the others draw.
 
+mod addresses;
 mod aimed;
 pub(crate) mod chains;
 mod conditions;

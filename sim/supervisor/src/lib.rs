@@ -70,6 +70,8 @@ pub mod host;
 mod layout;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod names;
 mod platform;
 mod program;
 mod script;
@@ -99,8 +101,9 @@ pub use linux::{
 };
 pub use platform::check_platform;
 pub use program::{
-    COMMAND_DIR, CpuModel, DATA_DIR, Exit, INSTALL_DIR, OutputStream, ProcessEnd, ProcessEvent,
-    ProcessObserver, Program, Project, Requirement, RunOptions, SDK_MESSAGE_MAX, UnavailableCalls,
+    COMMAND_DIR, CpuModel, DATA_DIR, Exit, ForwardedPort, INSTALL_DIR, OutputStream, ProcessEnd,
+    ProcessEvent, ProcessObserver, Program, Project, Requirement, RunOptions, SDK_MESSAGE_MAX,
+    UnavailableCalls,
 };
 pub use secrets::{add_secret_texts, add_secret_variable, secrets_of};
 pub use terminal::as_shown;

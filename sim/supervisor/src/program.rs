@@ -2,6 +2,7 @@
 
 use crate::container::Container;
 use crate::traffic::{Outage, Traffic};
+use squall_history::NodeId;
 use squall_machine::DiskGuarantees;
 use std::{
     collections::BTreeMap,
@@ -64,8 +65,10 @@ pub struct Program {
     /// The wall time that the program sees at the start of the simulation, from 1970 to 2199.
     /// `None` means 2026-01-01 00:00:00 UTC. Clock faults apply on top of it.
     pub date: Option<SystemTime>,
-    /// Further names of simulated hosts, for `/etc/hosts` and DNS. A name may have several addresses.
+    /// Further names of fixed addresses, for `/etc/hosts` and DNS. A name may have several addresses.
     pub host_aliases: Vec<(String, IpAddr)>,
+    /// Like `host_aliases`, for names that follow nodes while they are members of the cluster.
+    pub node_aliases: Vec<(String, NodeId)>,
     /// The host's directory whose files the disk starts with, if any.
     pub project: Option<Project>,
     /// The names of the variables whose values must not be recorded.
@@ -73,9 +76,20 @@ pub struct Program {
     /// Further texts that must not be recorded, each after its name.
     pub(crate) secret_texts: Vec<(String, String)>,
     /// The TCP ports of localhost that lead to other hosts.
-    pub forwarded_ports: Vec<(u16, std::net::SocketAddr)>,
+    pub forwarded_ports: Vec<ForwardedPort>,
     /// The root, the user and the volumes.
     pub container: Container,
+}
+
+/// A TCP port of localhost that leads to another host.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ForwardedPort {
+    /// The port of localhost.
+    pub local: u16,
+    /// The candidates for its destination, which is the first that is a member of the cluster.
+    pub nodes: Vec<NodeId>,
+    /// The port of that node.
+    pub remote: u16,
 }
 
 impl Program {
@@ -93,6 +107,7 @@ impl Program {
             disk: DiskGuarantees::default(),
             date: None,
             host_aliases: Vec::new(),
+            node_aliases: Vec::new(),
             project: None,
             secret_names: Vec::new(),
             secret_texts: Vec::new(),

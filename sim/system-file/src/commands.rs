@@ -1,4 +1,4 @@
-//! The commands in `prepare`, `setup`, `actions` and `checks`.
+//! The commands in `prepare`, `setup`, `actions`, `checks` and `membership`.
 
 use super::template::Template;
 use super::values::{IDENTIFIER_HELP, KeyRule, List, is_identifier};
@@ -9,6 +9,9 @@ use squall_scenario::{
     yaml::{Diagnostic, Node, SourceLocation, suggest},
 };
 use std::time::Duration;
+
+/// The value of `on` that selects the node that is added or removed, and the prefix of its placeholders.
+pub(super) const MEMBER: &str = "member";
 
 pub(super) const TIMEOUT_MAX: Duration = Duration::from_secs(3600);
 
@@ -89,7 +92,8 @@ impl Command {
 arguments! {
     /// A command, and the nodes on which it runs.
     pub struct PlacedCommand, "a command" {
-        /// a node such as `n1`, a role, `one`, `all` or `leader`. If omitted, `one`
+        /// a node such as `n1`, a role, `one`, `all` or `leader`, or in `membership` also `member`.
+        /// If omitted, `one`
         on: Option<On>,
         /// the command
         @flat command: Command,
@@ -125,6 +129,11 @@ impl Value for On {
 }
 
 impl PlacedCommand {
+    /// Returns whether a command of `membership` runs on the node that it adds or removes.
+    pub(super) fn is_on_member(&self) -> bool {
+        self.on.as_ref().is_some_and(|on| on.0 == MEMBER)
+    }
+
     /// Returns the error for an `on` that names a job.
     pub(super) fn job_error(&self) -> Option<Diagnostic> {
         let On(text, place) = self.on.as_ref()?;

@@ -19,11 +19,8 @@ use squall_scenario::{
     language::{Value, default_arguments},
     yaml::{Diagnostic, flow},
 };
-use squall_supervisor::{Program, host, withhold};
-use std::{
-    net::SocketAddr,
-    path::{Path, PathBuf},
-};
+use squall_supervisor::{ForwardedPort, Program, host, withhold};
+use std::path::{Path, PathBuf};
 
 /// The advice for a system file whose roles repeat their services.
 pub(super) const FOLLOW_FILES: &str = "to follow the Compose files from now on, remove `checksum`, and keep \
@@ -257,12 +254,13 @@ impl Document {
     pub fn publish_to(&self, program: &mut Program) {
         let (topology, mut all) = (Topology::current(self), Vec::new());
         for (index, (_, role)) in self.nodes.0.iter().enumerate() {
-            let first = topology.nodes.iter().find(|it| it.kind == index);
+            let nodes = topology.nodes.iter().filter(|it| it.kind == index);
             all.extend(role.publish.0.iter().filter_map(|(published, target)| {
-                Some((
-                    published.parse::<u16>().ok()?,
-                    SocketAddr::new(first?.ip, target.0 as u16),
-                ))
+                Some(ForwardedPort {
+                    local: published.parse().ok()?,
+                    nodes: nodes.clone().map(|it| it.id).collect(),
+                    remote: target.0 as u16,
+                })
             }));
         }
         program.forwarded_ports = all;

@@ -13,6 +13,7 @@ use super::{
     guarantees::{GuaranteesSection, Outline, check_guarantees},
     http::{Http, params_in},
     invariants::{Invariant, InvariantName},
+    membership::Membership,
     nodes::{NodeKind, Role, RoleName},
     params::{Choices, ParamName},
     ports::Ports,
@@ -72,6 +73,8 @@ arguments! {
         setup: Option<List<SetupItem>>,
         /// the commands that the `action` fault can run, by name
         actions: Map<CommandName, PlacedCommand>,
+        /// the commands with which `grow`, `shrink` and `replace` add and remove nodes
+        membership: Option<Membership>,
         /// the final checks that need a node's files or processes, by name. Any other final check is
         /// one of the `commands`, with `phase: after`
         checks: Map<CommandName, PlacedCommand>,
@@ -179,6 +182,9 @@ fn check(document: &Document, check: &mut Check<'_>) {
     check_command_images(document, check);
     check_published_ports(document, check);
     check_workload_options(document, check);
+    if let Some(membership) = &document.membership {
+        membership.check_roles(&document.kinds(), document.protocol.is_native(), check);
+    }
     let outline = Outline {
         has_protocol: document.has_protocol(),
         has_tests: !document.commands.0.is_empty() || document.templates.is_some(),
@@ -339,14 +345,19 @@ impl Document {
             depends_on: Vec::new(),
             is_job: false,
             is_cache: false,
+            has_changing_members: false,
             service: None,
         };
-        if self.nodes.0.is_empty() {
-            return vec![default];
-        }
         let roles = self.nodes.0.iter();
-        let kinds = roles.map(|(name, role)| default.clone().with_role(name, role));
-        kinds.collect()
+        let mut kinds = Vec::from_iter(roles.map(|(name, it)| default.clone().with_role(name, it)));
+        if kinds.is_empty() {
+            kinds.push(default);
+        }
+        for kind in &mut kinds {
+            let mut section = self.membership.iter();
+            kind.has_changing_members = section.any(|it| it.changes(kind.role.as_deref()));
+        }
+        kinds
     }
 
     /// Returns the `commands` and those of the templates, with their names.
@@ -376,7 +387,7 @@ impl Document {
         self.allowed_params().revealed(params)
     }
 
-    /// Returns each setup step, action and check, or the error in its `on`.
+    /// Returns each setup step, action, check and `membership` command, or the error in its `on`.
     pub(super) fn try_commands(
         &self,
     ) -> impl Iterator<Item = Result<(CommandSpec, &Command), Diagnostic>> {
@@ -399,17 +410,27 @@ impl Document {
                 .map(move |(name, it)| (phase, name.clone(), it))
         });
         let roles = Vec::from_iter(self.nodes.0.iter().map(|(name, _)| name.as_str()));
-        steps.chain(named).map(move |(phase, name, placed)| {
-            // An inferred leader may be wrong, which only a fault can afford.
-            let has_leader = self.reports_leader() || phase == CommandPhase::Action;
-            let on = placed.placement(&roles, has_leader)?;
-            if self.role_at(on).is_some_and(|it| it.1.job)
-                && let Some(error) = placed.job_error()
-            {
-                return Err(error);
-            }
-            Ok((CommandSpec::new(phase, name, on), &placed.command))
-        })
+        let changes = self.membership.iter().flat_map(Membership::commands);
+        steps
+            .chain(named)
+            .chain(changes)
+            .map(move |(phase, name, placed)| {
+                if phase.changes_members() && placed.is_on_member() {
+                    return Ok((
+                        CommandSpec::new(phase, name, Placement::Member),
+                        &placed.command,
+                    ));
+                }
+                // An inferred leader may be wrong, which only a fault can afford.
+                let has_leader = self.reports_leader() || phase == CommandPhase::Action;
+                let on = placed.placement(&roles, has_leader)?;
+                if self.role_at(on).is_some_and(|it| it.1.job)
+                    && let Some(error) = placed.job_error()
+                {
+                    return Err(error);
+                }
+                Ok((CommandSpec::new(phase, name, on), &placed.command))
+            })
     }
 
     /// Returns the role that `on` selects in a cluster of any size, if there is one.
@@ -441,7 +462,7 @@ impl Document {
         self.leadership.is_some() || self.nodes.0.iter().any(|it| it.1.leadership.is_some())
     }
 
-    /// Returns the setup steps, actions and checks of a valid document.
+    /// Returns the setup steps, actions, checks and `membership` commands of a valid document.
     pub fn commands(&self) -> impl Iterator<Item = (CommandSpec, &Command)> {
         self.try_commands().flatten()
     }
@@ -452,9 +473,9 @@ impl Document {
         let is_foreign = |(name, role): &(String, Role)| {
             role.container.image.is_some() && kind.role.as_ref() != Some(name)
         };
-        let own = self
-            .commands()
-            .filter(move |it| !self.role_at(it.0.on).is_some_and(is_foreign));
+        let own = self.commands().filter(move |(spec, _)| {
+            !self.role_at(spec.on).is_some_and(is_foreign) && !kind.is_spared_by(spec)
+        });
         own.map(|it| it.1).chain(&kind.prepare)
     }
 

@@ -175,6 +175,8 @@ pub struct NodeKind {
     pub is_job: bool,
     /// True if the nodes may lose their data.
     pub is_cache: bool,
+    /// True if the `membership` commands add and remove such nodes.
+    pub has_changing_members: bool,
     /// Set if the role is a Compose service, which may supply the commands.
     pub service: Option<ServiceTraits>,
 }
@@ -228,8 +230,28 @@ impl NodeKind {
             depends_on: role.depends_on.0,
             is_job: role.job,
             is_cache: role.cache,
+            has_changing_members: false,
             service: role.service.map(|it| it.traits),
         }
+    }
+
+    /// Returns whether `command` is one of `membership` that runs only on the nodes of another role.
+    pub(super) fn is_spared_by(&self, command: &squall_scenario::CommandSpec) -> bool {
+        use squall_scenario::Placement::{Member, One};
+        command.phase.changes_members()
+            && matches!(command.on, One | Member)
+            && !self.has_changing_members
+    }
+
+    /// Returns whether one of the `files` has a placeholder that expands to a node's address.
+    pub fn has_address_in_files(&self) -> bool {
+        let is_address = |name: &str| match name.rsplit('.').next() {
+            _ if name.starts_with("param.") => false,
+            Some("peers" | "other_peers") => self.peers.each.uses("ip"),
+            last => last == Some("ip"),
+        };
+        let files = self.files.iter().filter_map(|(_, file)| file.template());
+        files.flat_map(Template::placeholders).any(is_address)
     }
 
     /// Returns the image and the binary that the nodes run at first, or after an upgrade.

@@ -87,6 +87,7 @@ pub(super) fn reject_server_keys(check: &mut Check<'_>) {
         "nodes",
         "setup",
         "actions",
+        "membership",
         "commands",
         "templates",
         "upgrade",

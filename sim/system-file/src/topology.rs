@@ -2,13 +2,17 @@
 
 use super::template::Values;
 use super::{
-    document::Document, nodes::NodeKind, ports::Ports, sections::Peers, values::is_host_name,
+    commands::MEMBER, document::Document, nodes::NodeKind, ports::Ports, sections::Peers,
+    values::is_host_name,
 };
 use squall_history::NodeId;
-use squall_machine::Process;
+use squall_machine::{SimNet, Standing};
 use squall_run::protocol::Member;
 use squall_scenario::Cluster;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::{
+    collections::BTreeSet,
+    net::{IpAddr, Ipv4Addr, SocketAddr},
+};
 
 /// The path at which programs can read the directory of the system file.
 pub const SYSTEM_DIR: &str = "/opt/system";
@@ -35,6 +39,8 @@ pub struct NodeInfo {
     pub ports: Ports,
     /// True if clients may send requests to the node.
     pub serves_clients: bool,
+    /// False if a `membership` command has yet to add the node, or has removed it.
+    pub is_member: bool,
 }
 
 impl NodeInfo {
@@ -54,6 +60,12 @@ impl NodeInfo {
             set(&mut values, "role_index", self.role_index);
         }
         values
+    }
+
+    /// Returns the placeholders that describe this node to the command that adds or removes it.
+    pub fn member_values(&self) -> Values {
+        let own = self.values().into_iter();
+        Values::from_iter(own.map(|(name, value)| (format!("{MEMBER}.{name}"), value)))
     }
 
     /// Returns the placeholders that describe `member`, which has this node's client port.
@@ -99,7 +111,15 @@ impl Topology {
         let slots = kinds.iter().enumerate().flat_map(|(position, kind)| {
             (0..kind.count.unwrap_or(rest)).map(move |index| (position, kind, index))
         });
-        let nodes = (1..).zip(addresses).zip(slots);
+        // Nodes that join follow the initial ones of all roles.
+        let changing = kinds
+            .iter()
+            .enumerate()
+            .find(|it| it.1.has_changing_members);
+        let later = changing.into_iter().flat_map(|(position, kind)| {
+            (kind.count.unwrap_or(rest)..).map(move |index| (position, kind, index))
+        });
+        let nodes = (1..).zip(addresses).zip(slots.chain(later));
         let nodes = nodes.map(|((id, ip), (position, kind, role_index))| NodeInfo {
             id: NodeId(id),
             role: kind.role.clone(),
@@ -115,6 +135,7 @@ impl Topology {
             ip,
             ports: kind.ports.clone(),
             serves_clients: kind.serves_clients,
+            is_member: true,
         });
         Topology {
             nodes: nodes.collect(),
@@ -126,10 +147,23 @@ impl Topology {
     /// # Panics
     /// If called outside a simulated process.
     pub fn current(document: &Document) -> Topology {
-        let process = Process::running().expect("the caller runs in a simulated process");
-        let hosts = process.hosts().into_iter();
-        let nodes = hosts.filter(|(name, _)| name.starts_with('n'));
-        Topology::new(&document.kinds(), nodes.map(|(_, ip)| ip))
+        Topology::of_network(&document.kinds(), &SimNet::current())
+    }
+
+    /// Like [`Topology::current`], for the run to which `net` belongs.
+    pub fn of_network(kinds: &[NodeKind], net: &SimNet) -> Topology {
+        let mut records = net.directory();
+        records.retain(|host| host.name.starts_with('n'));
+        let mut topology = Topology::new(kinds, records.iter().map(|host| host.ip));
+        for (node, record) in topology.nodes.iter_mut().zip(records) {
+            node.is_member = record.standing != Standing::Outside;
+        }
+        topology
+    }
+
+    /// Returns the nodes that belong to the cluster.
+    pub fn members(&self) -> impl Iterator<Item = &NodeInfo> {
+        self.nodes.iter().filter(|node| node.is_member)
     }
 
     /// Returns real nodes with these client addresses. They have the first role that serves clients.
@@ -150,18 +184,27 @@ impl Topology {
         Topology::new(kinds, (0..size).map(|_| Ipv4Addr::UNSPECIFIED.into()))
     }
 
-    /// Returns each further name of each node, with its address.
-    pub fn aliases(&self) -> Vec<(String, IpAddr)> {
+    /// Returns each further name of each node, with the node's id.
+    pub fn node_aliases(&self) -> Vec<(String, NodeId)> {
         let mut all = Vec::new();
         for node in &self.nodes {
             for name in node.role.iter().chain(&node.aliases) {
-                let entry = (name.clone(), node.ip);
+                let entry = (name.clone(), node.id);
                 if !is_host_name(name) && !all.contains(&entry) {
                     all.push(entry);
                 }
             }
         }
         all
+    }
+
+    /// Returns each further name of each member, with its address.
+    pub fn aliases(&self) -> Vec<(String, IpAddr)> {
+        let all = self.node_aliases().into_iter();
+        let of_members = all.filter(|(_, id)| self.node(*id).is_member);
+        of_members
+            .map(|(name, id)| (name, self.node(id).ip))
+            .collect()
     }
 
     /// Returns the node with this id, which must exist.
@@ -175,12 +218,13 @@ impl Topology {
         let mut values = Values::new();
         set(&mut values, "data_dir", squall_supervisor::DATA_DIR);
         set(&mut values, "system_dir", SYSTEM_DIR);
-        set(&mut values, "node_count", self.nodes.len());
         let all: Vec<(&NodeInfo, Values)> = self
             .nodes
             .iter()
+            .filter(|node| node.is_member || Some(node.id) == own)
             .map(|node| (node, node.values()))
             .collect();
+        set(&mut values, "node_count", all.len());
         let add_lists = |values: &mut Values, prefix: &str, role: Option<&str>| {
             let nodes = all
                 .iter()
@@ -201,7 +245,8 @@ impl Topology {
         };
         add_lists(&mut values, "", None);
         add_node(&mut values, FIRST, &all[0].1);
-        for (node, described) in all.iter().filter(|(node, _)| node.role_index == 0) {
+        let mut seen = BTreeSet::new();
+        for (node, described) in all.iter().filter(|(node, _)| seen.insert(node.kind)) {
             if let Some(role) = &node.role {
                 add_node(&mut values, role, described);
                 let count = add_lists(&mut values, &format!("{role}."), Some(role));

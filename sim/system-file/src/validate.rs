@@ -2,6 +2,7 @@
 
 use super::template::{Template, Values};
 use super::{
+    commands::Command,
     compose_services,
     container_checks::check_start_order,
     document::Document,
@@ -15,7 +16,7 @@ use super::{
 };
 use squall_compose::Project;
 use squall_scenario::{
-    Cluster, Placement,
+    Cluster, CommandSpec, Placement,
     language::Value,
     yaml::{Diagnostic, SourceLocation, suggest},
 };
@@ -77,6 +78,19 @@ pub(super) fn complete(
         {
             errors.extend(check_argument(template, &values, kind.role.as_deref()));
         }
+        let changing = topology
+            .nodes
+            .iter()
+            .find(|it| kinds[it.kind].has_changing_members);
+        let mut with_member = values.clone();
+        with_member.extend(changing.into_iter().flat_map(NodeInfo::member_values));
+        for (_, command) in
+            commands_on(document, kind, node).filter(|it| it.0.phase.changes_members())
+        {
+            for template in command.args() {
+                errors.extend(check_argument(template, &with_member, kind.role.as_deref()));
+            }
+        }
         errors.extend(check_files(kind, &values));
         if document.protocol.is_native() {
             errors.extend(require_terms(kind, document.protocol.name()));
@@ -88,18 +102,27 @@ pub(super) fn complete(
     errors
 }
 
-/// Returns the arguments of the commands that run on `node` of the smallest cluster.
+/// Returns the commands that run on `node` of the smallest cluster, apart from `prepare`.
+fn commands_on<'d>(
+    document: &'d Document,
+    kind: &'d NodeKind,
+    node: &NodeInfo,
+) -> impl Iterator<Item = (CommandSpec, &'d Command)> {
+    document.commands().filter(|(spec, _)| match spec.on {
+        Placement::Role(role) => role == node.kind,
+        Placement::Node(id) => id == node.id || kind.role.is_none(),
+        Placement::Leader => kind.leadership.is_some() || !document.reports_leader(),
+        _ => !kind.is_job && !kind.is_spared_by(spec),
+    })
+}
+
+/// Returns the arguments of the commands that run on that node, apart from those of `membership`.
 fn command_args<'d>(
     document: &'d Document,
     kind: &'d NodeKind,
     node: &NodeInfo,
 ) -> impl Iterator<Item = &'d Template> {
-    let own = document.commands().filter(|(spec, _)| match spec.on {
-        Placement::Role(role) => role == node.kind,
-        Placement::Node(id) => id == node.id || kind.role.is_none(),
-        Placement::Leader => kind.leadership.is_some() || !document.reports_leader(),
-        _ => !kind.is_job,
-    });
+    let own = commands_on(document, kind, node).filter(|it| !it.0.phase.changes_members());
     own.map(|it| it.1)
         .chain(&kind.prepare)
         .flat_map(|it| it.args())

@@ -224,6 +224,28 @@ impl SimDisk {
         })
     }
 
+    /// Replaces the contents of the file at `path` at once and durably, if they are `expected`. Faults
+    /// do not affect this, and a missing file stays missing.
+    ///
+    /// # Errors
+    /// If the process is dead.
+    pub fn reinstall_file(&self, path: &str, expected: &[u8], contents: &[u8]) -> io::Result<()> {
+        self.with_state(|disk| {
+            let found = disk.names.current.get(&self.path(path));
+            let Some(id) = found.ok().and_then(|node| node.inode()) else {
+                return Ok(());
+            };
+            let (now, inode) = (disk.now, disk.inode(id));
+            if inode.len() == expected.len() && inode.read(0, expected.len()) == expected {
+                inode.truncate(now, 0);
+                inode.write(now, 0, contents);
+                let coverage = inode.begin_sync(WHOLE_FILE);
+                inode.complete_sync(coverage);
+            }
+            Ok(())
+        })
+    }
+
     /// Gives the file at `from` the additional name `to`.
     ///
     /// # Errors

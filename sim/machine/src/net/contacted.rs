@@ -54,7 +54,7 @@ impl Process {
     pub(super) fn other_node_at(&self, ip: IpAddr) -> Option<NodeId> {
         let (_, state) = self.machine().lock();
         let nics = &state.net.nics;
-        let host = nics.iter().position(|nic| nic.can_bind(ip))?;
+        let host = state.net.last_host_of(ip)?;
         let node = self.machine().node_of(HostId(host));
         node.filter(|_| !nics[self.host].can_bind(ip))
     }

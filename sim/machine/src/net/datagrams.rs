@@ -105,6 +105,11 @@ pub(super) enum Packet {
         sender: SocketAddr,
         closed: SocketAddr,
     },
+    /// A delayed datagram for the socket with this id, which no link carries.
+    Injected {
+        socket: u64,
+        datagram: Datagram,
+    },
 }
 
 /// The UDP state of the network.

@@ -58,7 +58,9 @@ impl Traffic<'_> {
             _ if from == to => vec![Ok(now)],
             _ if self.net.is_cut(from, to) => vec![Err(Loss::LinkCut)],
             Packet::Data(data) => self.net.datagram_arrivals(now, from, to, data.bytes.len()),
-            Packet::Unreachable { .. } => self.net.datagram_arrivals(now, from, to, 0),
+            Packet::Unreachable { .. } | Packet::Injected { .. } => {
+                self.net.datagram_arrivals(now, from, to, 0)
+            }
         };
         for (copy, arrival) in arrivals.into_iter().enumerate() {
             let id = self.net.datagrams.new_id();
@@ -82,10 +84,12 @@ impl Traffic<'_> {
     }
 
     pub(crate) fn datagram_arrives(&mut self, now: SimTime, id: u64) {
-        let (from, to, _) = self.net.datagrams.in_flight[&id];
+        let (from, to, ref packet) = self.net.datagrams.in_flight[&id];
+        let has_moved = matches!(packet, Packet::Data(datagram)
+            if !is_for_all_hosts(datagram.to) && !self.net.nics[to].can_bind(datagram.to.ip()));
         let is_cut = self.net.is_cut(from, to) || self.net.gate.has(CutOffKind::Refuse, from, to);
         let cut = is_cut.then_some(Loss::LinkCut);
-        let down = (!self.net.nics[to].powered).then_some(Loss::HostDown);
+        let down = (has_moved || !self.net.nics[to].powered).then_some(Loss::HostDown);
         self.finish_packet(now, id, cut.or(down));
     }
 
@@ -100,6 +104,11 @@ impl Traffic<'_> {
                 }
                 let event = PacketEvent::DatagramEnded { id, loss };
                 self.net.emit_packet(now, from, to, event);
+            }
+            (_, _, Packet::Injected { socket, datagram }) => {
+                if let Some(socket) = self.net.datagrams.sockets.get_mut(&socket) {
+                    socket.push(datagram);
+                }
             }
             (_, _, Packet::Unreachable { .. }) if loss.is_some() => {}
             (_, to, Packet::Unreachable { sender, closed }) => {

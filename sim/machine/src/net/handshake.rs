@@ -207,7 +207,8 @@ impl Traffic<'_> {
     fn answer_syn(&mut self, now: SimTime, id: ConnId) -> Option<bool> {
         let c = self.net.connecting.get(&id)?;
         let to = c.target?;
-        if self.net.is_cut(c.host, to) || !self.net.nics[to].powered {
+        let nic = &self.net.nics[to];
+        if self.net.is_cut(c.host, to) || !nic.powered || !nic.can_bind(c.remote.ip()) {
             return None;
         }
         let refuses = (self.net.host_faults[to].has(HostFault::Refuse)

@@ -43,8 +43,9 @@ impl Traffic<'_> {
         let Some((from, to)) = self.route(id, end) else {
             return;
         };
-        let reachable =
-            !self.net.is_cut(from, to) && !self.net.is_cut(to, from) && self.net.nics[to].powered;
+        let reachable = !self.net.is_cut(from, to)
+            && !self.net.is_cut(to, from)
+            && self.net.is_answered(id, 1 - end, to);
         let conn = self.net.conns.get_mut(id).expect(ROUTED);
         let peer_gone =
             conn.ends[1 - end].state == EndState::Gone || conn.ends[1 - end].error.is_some();

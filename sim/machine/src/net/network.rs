@@ -7,6 +7,7 @@ use super::{
     datagrams::Datagrams,
     gate::{CutOffKind, Gate},
     host_faults::HostFaults,
+    host_record::Standing,
     link::{Link, LinkProfile},
     listeners::Listeners,
     options::TcpOptions,
@@ -72,6 +73,9 @@ pub(crate) struct Nic {
     /// The host's IPv4 address.
     pub(crate) ip: IpAddr,
     ipv6: IpAddr,
+    /// The address that the host had at the start of the run.
+    pub(crate) first_ip: Ipv4Addr,
+    pub(super) standing: Standing,
     /// False while the host has no power. It then neither receives nor responds.
     pub(crate) powered: bool,
     /// The last boot that has completed all its responses and exited.
@@ -93,6 +97,8 @@ impl Nic {
             label,
             ip: ip.into(),
             ipv6: host_ipv6(ip).into(),
+            first_ip: ip,
+            standing: Standing::Member,
             powered: true,
             drained_boot: None,
             next_port: *EPHEMERAL_PORTS.start(),
@@ -100,6 +106,20 @@ impl Nic {
             blocked_on: None,
             held: VecDeque::new(),
         }
+    }
+
+    pub(super) fn ipv4(&self) -> Ipv4Addr {
+        match self.ip {
+            IpAddr::V4(ip) => ip,
+            IpAddr::V6(_) => unreachable!("the main address of a host is an IPv4 address"),
+        }
+    }
+
+    /// Gives the host the address `ip`, and returns its previous one.
+    pub(super) fn replace_address(&mut self, ip: Ipv4Addr) -> Ipv4Addr {
+        let previous = self.ipv4();
+        (self.ip, self.ipv6) = (ip.into(), host_ipv6(ip).into());
+        previous
     }
 
     fn has_address(&self, ip: IpAddr) -> bool {
@@ -173,6 +193,12 @@ pub(crate) struct Network {
     cuts: usize,
     /// The faults of each host that concern all its links.
     pub(crate) host_faults: Vec<HostFaults>,
+    /// The addresses that hosts have given up, oldest first, each with its host.
+    pub(super) former_addresses: Vec<(Ipv4Addr, usize)>,
+    /// The number of changes to the hosts' addresses and standings.
+    pub(super) revision: u32,
+    /// True if programs must look up other hosts by DNS.
+    pub(super) resolves_by_dns: bool,
     /// The random stream that selects requests to duplicate.
     duplicate_rng: SeededStream,
     tap: Option<Arc<dyn Tap>>,
@@ -197,6 +223,9 @@ impl Network {
             links: Vec::new(),
             nics: Vec::new(),
             host_faults: Vec::new(),
+            former_addresses: Vec::new(),
+            revision: 0,
+            resolves_by_dns: false,
             conns: Conns::default(),
             connecting: BTreeMap::new(),
             listening: Listeners::default(),
@@ -384,17 +413,14 @@ impl Network {
     pub(crate) fn heal_all(&mut self) {
         self.cuts = 0;
         self.links.iter_mut().for_each(Link::heal_all);
-        self.host_faults.fill(HostFaults::default());
+        self.host_faults.iter_mut().for_each(HostFaults::end_all);
     }
 
     /// Asserts that no fault affects `host`'s listeners or outgoing links.
     pub(crate) fn assert_no_faults(&self, host: usize) {
         let from = &self.nics[host].label;
-        let faults = &self.host_faults[host];
-        assert!(
-            *faults == HostFaults::default(),
-            "{from} still has {faults:?}"
-        );
+        let faults = self.host_faults[host].active();
+        assert!(faults.is_empty(), "{from} still has {faults:?}");
         for (link, to) in self.links[host * self.nics.len()..].iter().zip(&self.nics) {
             let (to, changes) = (&to.label, link.changes());
             assert!(!link.is_cut(), "the link {from}>{to} is still cut");

@@ -30,6 +30,13 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 /// The maximum TCP user timeout. The kernel stores the timeout as an `int` of milliseconds.
 const USER_TIMEOUT_MAX: Duration = Duration::from_millis(i32::MAX as u64);
 
+/// Identifies one boot of one host, whatever address that has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ProcessId {
+    host: usize,
+    incarnation: u32,
+}
+
 /// The network of a process's host.
 #[derive(Clone)]
 pub struct SimNet {
@@ -52,18 +59,12 @@ impl SimNet {
         self.process.machine().lock().1.net.nics[self.process.host].ip
     }
 
-    /// Returns the boot number of the process on the host with this address, or `None` if none is
-    /// running. It changes whenever that process ends.
-    pub fn incarnation_at(&self, ip: IpAddr) -> Option<u32> {
+    /// Returns the process on the host with this address, or `None` if none is running.
+    pub fn process_at(&self, ip: IpAddr) -> Option<ProcessId> {
         let machine = self.process.machine();
-        let host = machine
-            .lock()
-            .1
-            .net
-            .nics
-            .iter()
-            .position(|nic| nic.ip == ip)?;
-        machine.incarnation(crate::HostId(host))
+        let host = machine.lock().1.net.host_of(ip)?;
+        let incarnation = machine.incarnation(crate::HostId(host))?;
+        Some(ProcessId { host, incarnation })
     }
 
     /// Declares that this process has completed all its responses, and is about to end.
@@ -72,11 +73,10 @@ impl SimNet {
         state.net.nics[self.process.host].drained_boot = Some(self.process.incarnation);
     }
 
-    /// Returns whether this boot of the host with this address has called [`Self::set_drained`].
-    pub fn has_drained(&self, ip: IpAddr, incarnation: u32) -> bool {
+    /// Returns whether this process has called [`Self::set_drained`].
+    pub fn has_drained(&self, process: ProcessId) -> bool {
         let (_, state) = self.process.machine().lock();
-        let mut nics = state.net.nics.iter();
-        nics.any(|nic| nic.ip == ip && nic.drained_boot == Some(incarnation))
+        state.net.nics[process.host].drained_boot == Some(process.incarnation)
     }
 
     /// Returns the address of the host with this name, such as `n1` or `c2`.

@@ -234,7 +234,7 @@ impl Traffic<'_> {
         let Some((from, to)) = self.route(id, end) else {
             return;
         };
-        let cut = self.net.is_cut(from, to) || !self.net.nics[to].powered;
+        let cut = self.net.is_cut(from, to) || !self.net.is_answered(id, 1 - end, to);
         let due = |s: &Segment| s.arrives <= now;
         let ends = &self.net.conns.get(id).expect(ROUTED).ends;
         let (pipe, is_deferred) = (&ends[end].pipe, ends[1 - end].is_deferred);
@@ -414,8 +414,9 @@ impl Traffic<'_> {
         let Some((from, to)) = self.route(id, end) else {
             return;
         };
-        let open =
-            !self.net.is_cut(from, to) && !self.net.is_cut(to, from) && self.net.nics[to].powered;
+        let open = !self.net.is_cut(from, to)
+            && !self.net.is_cut(to, from)
+            && self.net.is_answered(id, 1 - end, to);
         let conn = self.net.conns.get_mut(id).expect(ROUTED);
         let peer_gone = conn.ends[1 - end].state == EndState::Gone;
         let limit = conn.ends[end].retransmit_limit();

@@ -2,11 +2,11 @@
 
 use super::{
     address::{Binding, destination, is_broadcast},
-    datagrams::{Datagram, Endpoint, UdpOptions},
+    datagrams::{Datagram, Endpoint, Packet, UdpOptions},
     stream::SimNet,
 };
-use crate::process::Process;
-use std::{io, net::SocketAddr, sync::Arc, task::Waker};
+use crate::{process::Process, queue::TimerEvent};
+use std::{io, net::SocketAddr, sync::Arc, task::Waker, time::Duration};
 
 /// The default time to live of a datagram.
 const HOPS: u8 = 64;
@@ -142,6 +142,11 @@ impl SimUdpSocket {
     /// Adds a datagram to the receive buffer, as if `from` had sent it. No link or fault is
     /// involved.
     pub fn inject(&self, from: SocketAddr, bytes: Vec<u8>) {
+        self.inject_after(Duration::ZERO, from, bytes);
+    }
+
+    /// Like [`inject`](Self::inject), but the datagram arrives after `delay`.
+    pub fn inject_after(&self, delay: Duration, from: SocketAddr, bytes: Vec<u8>) {
         let to = self.source_for(from);
         let datagram = Datagram {
             from,
@@ -150,7 +155,20 @@ impl SimUdpSocket {
             hops: HOPS,
             class: 0,
         };
-        self.with_endpoint(|endpoint| endpoint.push(datagram));
+        if delay.is_zero() {
+            self.with_endpoint(|endpoint| endpoint.push(datagram));
+            return;
+        }
+        let (host, socket) = (self.process.host, self.id);
+        let (now, mut state) = self.process.machine().lock();
+        let id = state.net.datagrams.new_id();
+        let packet = Packet::Injected { socket, datagram };
+        state
+            .net
+            .datagrams
+            .in_flight
+            .insert(id, (host, host, packet));
+        state.queue.push(now + delay, TimerEvent::Datagram { id });
     }
 
     /// Returns the oldest datagram in the receive buffer, and removes it unless `peek` is true.

@@ -7,6 +7,7 @@ pub(crate) mod crash;
 pub(crate) mod disruption;
 pub(crate) mod executable;
 pub(crate) mod exit;
+mod files;
 mod frozen;
 pub(crate) mod health;
 pub(crate) mod images;
@@ -15,6 +16,7 @@ pub(crate) mod interpreter;
 pub(crate) mod invariants;
 pub(crate) mod launch;
 pub(crate) mod node;
+mod placeholders;
 pub(crate) mod programs;
 pub(crate) mod progress;
 pub(crate) mod python_installation;
@@ -41,7 +43,10 @@ use squall_run::{
     BoxFuture, Capabilities, Cloning, CommandHost, CommandHostContext, NodeContext, Nodes, Profile,
     protocol::Protocol,
 };
-use squall_scenario::{BinarySystem, DeclaredInvariant, NODES_MAX, NodeRole, faults::Requirement};
+use squall_scenario::{
+    BinarySystem, DeclaredInvariant, NODES_MAX, NodeRole,
+    faults::{self, Family, Requirement},
+};
 use squall_supervisor::Snapshot;
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -366,6 +371,17 @@ fn limits(
         .iter()
         .any(|it| document.passes(it));
     limits.min_election_heartbeats = document.min_election_heartbeats.to_u32();
+    limits.member_role = kinds
+        .iter()
+        .position(|kind| kind.has_changing_members && kind.role.is_some());
+    let is_stale = |kind: &NodeKind| kind.container.image.is_some() && kind.has_address_in_files();
+    limits.fixed_addresses = if has_admin {
+        Some("the members of this protocol record each other's addresses")
+    } else {
+        let reason = "the `files` of an image are written once, but have a node's address. Use a \
+                      name there, or pass the address in `args` or `env`";
+        kinds.iter().any(is_stale).then_some(reason)
+    };
     limits.can_upgrade = kinds.iter().any(|kind| kind.upgrade.is_some());
     limits
 }
@@ -380,6 +396,24 @@ fn restrict_faults(document: &Document, has_admin: bool, limits: &mut BinarySyst
     unsupported.extend(Http2Hooks.faults(reason));
     for fault in &document.unsupported_faults.0 {
         unsupported.push((fault.0, "the system file lists it in `unsupported_faults`"));
+    }
+    if let Some(membership) = &document.membership {
+        let mut lack = |need: Requirement, reason| {
+            let changes = need.faults(reason).filter(|(name, _)| {
+                faults::find(name).is_some_and(|kind| kind.family == Family::Membership)
+            });
+            unsupported.extend(changes);
+        };
+        lack(
+            Learners,
+            "the commands in `membership` add only full members",
+        );
+        if membership.add.is_none() {
+            lack(Joining, "the system file has no `membership.add`");
+        }
+        if membership.remove.is_none() {
+            lack(Leaving, "the system file has no `membership.remove`");
+        }
     }
     if !has_admin {
         let reason = "few services allow a node to return with an empty disk; name it in \

@@ -92,16 +92,19 @@ impl Place {
 
     /// The classes of fault that distinguish bugs without a known place. Weaker faults only set the
     /// scene, and vary between the runs of one bug.
-    pub const CLASSES: [&str; 9] = [
+    pub const CLASSES: [&str; 12] = [
         "clock",
         Place::DAMAGE,
         "disk-error",
+        "failed-lookup",
         "failed-read",
         "failed-sync",
         "failed-write",
         "membership",
+        "new-address",
         "power-loss",
         "restart",
+        "stale-lookup",
     ];
 
     /// Returns the class of fault without which no run has a bug at this place.

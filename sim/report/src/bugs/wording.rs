@@ -103,6 +103,9 @@ fn need_phrase(need: &str) -> String {
         "stop" => "a graceful stop".to_string(),
         "clock" => "a clock fault".to_string(),
         "membership" => "a membership change".to_string(),
+        "new-address" => "a restart with another address".to_string(),
+        "failed-lookup" => "a slow or failed DNS query".to_string(),
+        "stale-lookup" => "a stale DNS response".to_string(),
         "outage" => "a slow or unreachable node".to_string(),
         "connection-reset" | "disk-error" | "failed-read" | "failed-sync" | "failed-write"
         | "kill" | "power-loss" => format!("a {}", need.replace('-', " ")),

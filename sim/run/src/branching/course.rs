@@ -6,6 +6,7 @@
 use super::{branch::Branch, past::Past};
 use crate::{
     context::changes_members,
+    deployment::needs_dns,
     faults::{message_faults::needs_messages, progress_gate::awaited_steps},
     membership::node_hosts,
     overrides::Overrides,
@@ -133,6 +134,7 @@ fn frame(branch: &Branch) -> String {
         node_hosts(plan),
         changes_members(plan),
         needs_messages(plan),
+        needs_dns(plan),
     );
     let filters = plan.named_events().filter_map(CallFilter::of);
     let assertions = filters.filter_map(|filter| filter.message.as_ref());

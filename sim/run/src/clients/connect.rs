@@ -1,6 +1,7 @@
 //! Creates the clients of a simulated run.
 
 use crate::{
+    clients::following::Following,
     context::RunContext,
     membership::Membership,
     pack::{ClientContext, Connect, NewClient, Pack},
@@ -25,37 +26,48 @@ pub(crate) fn connector(
     pack: &Arc<dyn Pack>,
     [options, healed]: [ClientOptions; 2],
 ) -> Connect {
-    let (pack, hosts) = (pack.clone(), membership.contacts());
-    let initial = initial_contacts(membership);
+    let (pack, contacts) = (pack.clone(), membership.serving().clone());
+    let mut initial = membership.founders();
+    initial.retain(|id| contacts.nodes.contains(id));
     let (params, standby) = (context.plan.params().clone(), context.standby.clone());
-    Arc::new(
-        move |NewClient {
-                  ordinal,
-                  sink,
-                  is_healed,
-              }| {
-            let options = if is_healed { &healed } else { &options };
-            let mut members = hosts.clone();
-            if let Some(sticky) = options.sticky {
-                let node = match sticky {
-                    Sticky::To(node) => node,
-                    Sticky::Each => initial[(ordinal as usize - 1) % initial.len()],
-                };
-                members.retain(|id, _| *id == node);
-            }
-            let retries = options.retries.map(Number::to_u32);
-            let client = ClientContext {
-                params: params.clone(),
-                members,
-                net: SimNet::current(),
-                op_timeout: options.timeout,
-                retries,
-                ordinal,
-                sink,
+    let machine = context.machine.clone();
+    let create = Arc::new(move |new: &NewClient| {
+        let options = if new.is_healed { &healed } else { &options };
+        let mut members = contacts.current();
+        if let Some(sticky) = options.sticky {
+            let turn = new.ordinal as usize - 1;
+            let mut node = match sticky {
+                Sticky::To(node) => node,
+                Sticky::Each => initial[turn % initial.len()],
             };
-            let mut client = pack.client(client);
-            standby.equip(client.program());
+            // A command has removed the node, or has not added it yet.
+            if contacts.nodes.contains(&node) && !members.contains_key(&node) {
+                node = Vec::from_iter(members.keys().copied())[turn % members.len()];
+            }
+            members.retain(|id, _| *id == node);
+        }
+        pack.client(ClientContext {
+            params: params.clone(),
+            members,
+            net: SimNet::current(),
+            op_timeout: options.timeout,
+            retries: options.retries.map(Number::to_u32),
+            ordinal: new.ordinal,
+            sink: new.sink.clone(),
+        })
+    });
+    Arc::new(move |new: NewClient| {
+        let mut client = create(&new);
+        // A program that has been waiting knows only the initial deployment.
+        standby.equip(
             client
-        },
-    )
+                .program()
+                .filter(|_| machine.directory_revision() == 0),
+        );
+        if !machine.resolves_by_dns() {
+            return client;
+        }
+        let create = create.clone();
+        Box::new(Following::new(client, move || create(&new)))
+    })
 }

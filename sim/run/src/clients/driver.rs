@@ -281,6 +281,11 @@ impl<E: Env> Driver<E> {
         self.shared.lock().final_reads.write_probe(number)
     }
 
+    /// Replaces the nodes whose final reads are compared.
+    pub(crate) fn set_replicas(&self, nodes: &[squall_history::NodeId]) {
+        self.shared.lock().final_reads.set_nodes(nodes);
+    }
+
     /// Reserves the ids of `count` operations that others perform, and returns the last one.
     pub(crate) fn reserve_ops(&self, count: u64) -> OpId {
         let mut progress = self.shared.lock();

@@ -124,17 +124,31 @@ impl Damage {
     /// Returns whether `node` may stay down after all faults end, in addition to the nodes in `down`.
     /// Members with damaged disks count against the limit, because they may fail to start.
     pub(crate) fn may_stay_dead(&self, node: NodeId, down: &[NodeId]) -> bool {
-        let plan = &self.context.plan;
-        let role = plan.tolerance_of(node, plan.nodes()).role;
+        let role = self.tolerance_of(node).role;
         let is_peer = |id: &&NodeId| role.as_ref().is_none_or(|it| it.contains(&id.0.into()));
         down.iter().filter(is_peer).count()
             < self.with_budget(node, |it, limit| it.spare_voters(limit))
     }
 
+    /// Returns the members that share the role of `node`, and how many of them may fail.
+    fn tolerance_of(&self, node: NodeId) -> RoleTolerance {
+        let (plan, membership) = (&self.context.plan, &self.membership);
+        let changing = membership
+            .member_role()
+            .map(|role| membership.nodes_of_role(role));
+        let Some(peers) = changing.filter(|peers| peers.contains(&node)) else {
+            return plan.tolerance_of(node, plan.nodes());
+        };
+        let members = peers.iter().filter(|id| !membership.has_left(**id));
+        RoleTolerance {
+            role: Some(members.map(|id| u64::from(id.0)).collect()),
+            ..plan.tolerance_of(peers[0], plan.nodes())
+        }
+    }
+
     /// Calls `f` with the budget and the tolerance that apply to `node`. Each role has its own.
     fn with_budget<T>(&self, node: NodeId, f: impl FnOnce(&Budget<'_>, Tolerance) -> T) -> T {
-        let plan = &self.context.plan;
-        let RoleTolerance { role, tolerance } = plan.tolerance_of(node, plan.nodes());
+        let RoleTolerance { role, tolerance } = self.tolerance_of(node);
         let ids = |nodes: &mut dyn Iterator<Item = NodeId>| -> Voters {
             nodes.map(|id| u64::from(id.0)).collect()
         };

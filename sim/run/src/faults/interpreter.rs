@@ -5,21 +5,26 @@ use crate::{
     clients::processes::Clients,
     context::RunContext,
     faults::{damage::Damage, load_factor::LoadFactor, obstructions::Obstructions},
+    member_commands::MemberCommands,
     membership::Membership,
     recovery::quorum::QuorumMonitor,
 };
 use squall_effect::{
-    Admin, ClockChange, DiskChange, Effect, FailpointAction, Http2Change, Party, PowerLoss, Signal,
+    Admin, ClockChange, DiskChange, Effect, FailpointAction, Http2Change, NewAddress, Party,
+    PowerLoss, Signal,
 };
 use squall_history::{
     EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, Observation,
 };
 use squall_machine::HostFault;
+use squall_scenario::faults::ADDRESS_CHANGED;
 use std::sync::Arc;
 
 pub(crate) struct Interpreter {
     pub(crate) context: Arc<RunContext>,
     pub(crate) membership: Arc<Membership>,
+    /// Set if a system file's commands change the members, instead of admin requests.
+    pub(crate) member_commands: Option<MemberCommands>,
     pub(crate) damage: Arc<Damage>,
     pub(crate) clients: Clients,
     pub(crate) load_factor: Arc<LoadFactor>,
@@ -56,6 +61,11 @@ impl Interpreter {
                 self.membership.administer(fault, node, ask);
                 return None;
             }
+            E::Grow if let Some(commands) = &self.member_commands => {
+                commands.grow(fault);
+                return None;
+            }
+            E::Readdress { nodes, address } => return Some(self.readdress(fault, &nodes, address)),
             E::Grow => {
                 self.membership
                     .grow(fault, |node| Admin::AddMember { node });
@@ -72,7 +82,10 @@ impl Interpreter {
                 return None;
             }
             E::Shrink { node } if self.damage.may_shrink(node) => {
-                self.membership.shrink(fault, node);
+                match &self.member_commands {
+                    Some(commands) => commands.shrink(fault, node),
+                    None => self.membership.shrink(fault, node),
+                }
                 return None;
             }
             E::Shrink { node } => (on(node), Change::Leave, EffectResult::Spared),
@@ -82,7 +95,9 @@ impl Interpreter {
             | E::RestoreLink { .. }
             | E::ResetConnections(_)
             | E::Refuse { .. }
-            | E::Accept { .. } => self.on_network(effect),
+            | E::Accept { .. }
+            | E::DegradeDns { .. }
+            | E::RestoreDns { .. } => self.on_network(effect),
             E::EndClient { .. }
             | E::StartClient { .. }
             | E::Kill { .. }
@@ -188,8 +203,36 @@ impl Interpreter {
                 machine.end_host_fault(machine.node(node), HostFault::Refuse);
                 (on(node), Change::Refuse, Stopped)
             }
+            Effect::DegradeDns { node, change } => {
+                machine.start_host_fault(machine.node(node), HostFault::Dns(change));
+                let how = change.to_string();
+                (on(node), Change::Dns { how }, Started)
+            }
+            Effect::RestoreDns { node, change } => {
+                machine.end_host_fault(machine.node(node), HostFault::Dns(change));
+                let how = change.to_string();
+                (on(node), Change::Dns { how }, Stopped)
+            }
             other => unreachable!("expected a network effect, found {other:?}"),
         }
+    }
+
+    /// Gives other addresses to those of `nodes` that are down, and records the address of each.
+    fn readdress(&self, fault: &FaultRef, nodes: &[NodeId], address: NewAddress) -> EffectResult {
+        let machine = &self.context.machine;
+        let hosts = Vec::from_iter(nodes.iter().map(|node| machine.node(*node)));
+        let moved = machine.readdress(&hosts, address);
+        for (&node, host) in nodes.iter().zip(hosts) {
+            let (ip, has_moved) = (machine.ipv4(host), moved.contains(&host));
+            let result = if_done(has_moved, EffectResult::Applied);
+            self.context
+                .record_effect(fault, on(node), Change::Address { ip }, result);
+            if has_moved {
+                let (event, node) = (ADDRESS_CHANGED, Some(node));
+                self.context.record(EntryKind::Event { event, node });
+            }
+        }
+        if_done(!moved.is_empty(), EffectResult::Applied)
     }
 
     /// Returns the name of the signal that the node's program gets for `signal`.

@@ -1,7 +1,7 @@
-//! Finds the faults of links and disks that nothing has met.
+//! Finds the faults of links, disks and DNS that nothing has met.
 
 use crate::context::RunContext;
-use squall_effect::{DiskChange, Effect, Link};
+use squall_effect::{DiskChange, DnsChange, Effect, Link};
 use squall_history::{EffectChange, Entry, EntryKind, FaultRef, NodeId, Notice};
 use squall_judge::FAULTS_UNNOTICED;
 use std::{
@@ -15,6 +15,7 @@ enum Obstacle {
     Cut(Link),
     Shape(Link),
     Disk(NodeId, DiskChange),
+    Dns(NodeId, DnsChange),
 }
 
 /// An active obstacle that nothing has met yet.
@@ -46,6 +47,9 @@ impl State {
                 }
                 Obstacle::Shape((from, to)) => {
                     machine.has_met_shape(context.host(*from), context.host(*to))
+                }
+                Obstacle::Dns(node, change) => {
+                    machine.has_met_dns_fault(machine.node(*node), *change)
                 }
                 Obstacle::Disk(node, change) => {
                     machine.has_met_disk_fault(machine.node(*node), change)
@@ -81,9 +85,16 @@ impl Obstructions {
             Effect::DegradeDisk { node, change } | Effect::RestoreDisk { node, change } => {
                 vec![Obstacle::Disk(*node, change.clone())]
             }
+            Effect::DegradeDns { node, change } | Effect::RestoreDns { node, change } => {
+                vec![Obstacle::Dns(*node, *change)]
+            }
             _ => return,
         };
-        if let Effect::Heal(_) | Effect::RestoreLink { .. } | Effect::RestoreDisk { .. } = effect {
+        if let Effect::Heal(_)
+        | Effect::RestoreLink { .. }
+        | Effect::RestoreDisk { .. }
+        | Effect::RestoreDns { .. } = effect
+        {
             state.pending.retain(|pending| {
                 pending.fault != fault.id || !obstacles.contains(&pending.obstacle)
             });
@@ -113,8 +124,11 @@ pub(crate) fn note_unnoticed_faults(context: &RunContext, obstructions: &Obstruc
                 && effect.took_effect()
                 && !effect.fault.is_heal()
             {
-                use EffectChange::{Cut, Disk, Shape};
-                if !matches!(effect.change, Cut { .. } | Shape { .. } | Disk { .. }) {
+                use EffectChange::{Cut, Disk, Dns, Shape};
+                if !matches!(
+                    effect.change,
+                    Cut { .. } | Shape { .. } | Disk { .. } | Dns { .. }
+                ) {
                     unmet.remove(&effect.fault.id);
                 }
                 all.insert(effect.fault.id.clone());

@@ -47,9 +47,9 @@ pub(crate) async fn run_setup_during_faults(context: &Arc<RunContext>, membershi
     }
 }
 
-/// Waits for the setup and the actions that are still running. Each has a timeout.
+/// Waits for the setup, the actions and the changes of members that are still running. Each has a timeout.
 pub(crate) async fn await_commands(context: &RunContext, membership: &Membership) {
-    while Arc::strong_count(&membership.commands) > 1 {
+    while Arc::strong_count(&membership.commands) > 1 || membership.has_open_change() {
         context.sleep(POLL).await;
     }
 }
@@ -149,7 +149,7 @@ impl Commands<'_> {
             Placement::Leader => nodes.retain(|it| Some(*it) == self.context.recorder.leader()),
             Placement::Node(node) => nodes.retain(|it| *it == node),
             Placement::Role(role) => {
-                nodes.retain(|it| plan.roles(plan.nodes())[role].nodes.contains(it))
+                nodes.retain(|it| self.membership.nodes_of_role(role).contains(it))
             }
             _ => {}
         }

@@ -17,6 +17,7 @@ use crate::{
         load_factor::LoadFactor, obstructions::note_unnoticed_faults,
     },
     hosting::Hosting,
+    member_commands::MemberCommands,
     membership::Membership,
     pack::Pack,
     phases::{commands, forbidden_events, no_workload},
@@ -73,6 +74,7 @@ impl Director {
         let clients = Clients::new(context.clone(), commands);
         let interpreter = Interpreter {
             context: context.clone(),
+            member_commands: MemberCommands::new(&context, &membership),
             membership,
             damage,
             clients,
@@ -151,6 +153,7 @@ impl Director {
                 .await;
         };
         let play = with_background(play, membership.restart_on_request());
+        let play = with_background(play, self.change_members());
         let play = with_background(play, self.run_commands());
         let setup = commands::run_setup_during_faults(&self.context, membership);
         let play = with_background(play, setup);
@@ -185,7 +188,7 @@ impl Director {
         let faults = has_begun
             .notified()
             .then(|()| Faults::new(interpreter, &self.calls).run());
-        let play = with_background(play, faults);
+        let play = with_background(with_background(play, faults), self.change_members());
         with_background(play, interpreter.membership.restart_on_request()).await;
         self.finish_at_once();
     }
@@ -211,6 +214,12 @@ impl Director {
         }
     }
 
+    async fn change_members(&self) {
+        if let Some(commands) = &self.interpreter.member_commands {
+            commands.serve().await;
+        }
+    }
+
     async fn clients_leave(&self, at: SimTime) {
         self.context.machine.sleep_until(at).await;
         self.interpreter.clients.kill_all();
@@ -227,8 +236,8 @@ impl Director {
             .interpreter
             .membership
             .hosts()
-            .keys()
-            .map(|id| Party::Node(*id));
+            .into_keys()
+            .map(Party::Node);
         let all: Vec<Party> = nodes
             .chain((1..=self.context.plan.clients()).map(|id| Party::Client(ClientId(id))))
             .collect();
@@ -354,6 +363,10 @@ impl Director {
         try_restart(&self.interpreter, &driver).await;
         driver.thin_after(None);
         commands::await_commands(context, &self.interpreter.membership).await;
+        if self.interpreter.member_commands.is_some() {
+            let contacts = self.interpreter.membership.contacts();
+            driver.set_replicas(&Vec::from_iter(contacts.into_keys()));
+        }
         if !driver.has_recovered() {
             self.interpreter.membership.require_readiness().await;
         }

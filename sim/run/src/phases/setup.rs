@@ -3,6 +3,7 @@
 use crate::{
     clients::command_clients::CommandClients,
     context::{RunContext, changes_members},
+    deployment::needs_dns,
     faults::message_faults::needs_messages,
     membership::{Membership, node_hosts},
     pack::Pack,
@@ -25,6 +26,7 @@ pub fn setup_key(plan: &Plan) -> Option<String> {
         node_hosts(plan),
         changes_members(plan),
         needs_messages(plan),
+        needs_dns(plan),
         plan.resend().is_some(),
     );
     let settings = (&setup.cluster, setup.cpus(), setup.params(), &setup.bugs);

@@ -11,6 +11,7 @@ use crate::{
     },
     clients::command_clients::CommandClients,
     context::{CurrentPlan, RunContext, changes_members},
+    deployment,
     faults::{
         freezer::perform_trial, inferred_leader::InferredLeader, message_faults::needs_messages,
     },
@@ -263,6 +264,7 @@ fn attempt(
         }
         configure_streams(&machine, branch.plan.profile().framing, &*pack);
         machine.set_limits(limits(&branch.plan));
+        deployment::configure(&machine, &branch.plan);
         if needs_messages(&branch.plan) {
             machine.relay_messages();
         }

@@ -71,6 +71,7 @@ fn slowed_nodes(context: &RunContext) -> BTreeSet<NodeId> {
             let is_slowing = matches!(
                 effect.change,
                 Change::Disk { .. }
+                    | Change::Dns { .. }
                     | Change::Shape { .. }
                     | Change::Said { .. }
                     | Change::Failpoint { .. }

@@ -329,6 +329,9 @@ impl QuorumMonitor {
         let [configuration] = &configurations[..] else {
             return Err(Exemption::Reconfiguring);
         };
+        if membership.has_open_change() {
+            return Err(Exemption::Reconfiguring);
+        }
         let [voters] = &configuration[..] else {
             return Err(Exemption::Reconfiguring);
         };

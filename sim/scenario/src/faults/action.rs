@@ -94,7 +94,8 @@ impl Kind for Action {
                     .find(|action| action.name == self.name.0)?
                     .on
                 {
-                    Placement::One => Target::One,
+                    // Only the commands of `membership` have a member.
+                    Placement::One | Placement::Member => Target::One,
                     Placement::All => Target::All,
                     Placement::Leader => Target::LEADER,
                     Placement::Node(node) => Target::from_parties(vec![Party::Node(node)]),

@@ -104,6 +104,7 @@ pub(crate) fn crash(state: CrashState, target: &Target, down: Option<Duration>) 
         CrashState::Killed | CrashState::Random => Box::new(Kill {
             target: target.0,
             process: None,
+            address: None,
             signal: ProcessSignal::Kill,
             power_loss: state == CrashState::Random,
             restart_after,
@@ -167,6 +168,7 @@ pub(crate) fn stop(target: &Target, grace: Duration) -> Built {
     Box::new(Stop {
         target: NodeTarget(target.clone()),
         process: None,
+        address: None,
         signal: Signal::Terminate,
         grace: Span::fixed(grace),
         restart_after: Some(Span::fixed(INSTANT)),

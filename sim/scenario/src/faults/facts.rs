@@ -27,6 +27,8 @@ pub struct FaultFacts {
     pub stays_down: bool,
     /// True if the fault adds a member that stays a learner.
     pub(crate) adds_learner: bool,
+    /// True if the nodes that the fault stops get other addresses.
+    pub changes_address: bool,
 }
 
 /// The facts about a fault whose random choices are resolved.

@@ -94,6 +94,10 @@ pub enum Requirement {
     MemberChanges,
     /// A node without data can join a running cluster.
     Joining,
+    /// A member can be removed.
+    Leaving,
+    /// A member can replicate without a vote.
+    Learners,
     /// The leader is known, so that a request can be sent to it.
     KnownLeader,
     /// A node writes a snapshot on request.
@@ -108,4 +112,6 @@ pub enum Requirement {
     MachineCode,
     /// Connections are divided into messages. Swarms must name such a kind.
     Messages,
+    /// The nodes look up names by DNS.
+    Dns,
 }

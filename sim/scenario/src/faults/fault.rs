@@ -52,6 +52,9 @@ pub trait Plannable {
 
     /// Limits a random fault to one process of each node, if its kind and target allow that.
     fn limit_to(&mut self, process: ProcessTarget);
+
+    /// Makes a random restart give its nodes this `address`, if its kind and arguments allow that.
+    fn set_address(&mut self, address: squall_effect::NewAddress);
 }
 
 /// What the shrinker and the search for causes need of a fault.
@@ -66,7 +69,7 @@ pub trait Reducible {
     fn alternatives(&self) -> Vec<Box<dyn Fault>>;
 
     /// Returns the next weaker fault with the same targets: a kill for a power loss or a disk error,
-    /// a pause for a kill, and a hold for a dropped message.
+    /// a pause for a kill, a hold for a dropped message, and a restart that keeps the addresses.
     fn weaker(&self) -> Option<Box<dyn Fault>>;
 }
 
@@ -87,7 +90,11 @@ impl dyn Fault {
 
     /// Names what a failure needs if it needs this fault. Kinds that expose the same bugs share a name.
     pub fn need(&self) -> &'static str {
-        self.facts().need.unwrap_or(match self.info().family {
+        let facts = self.facts();
+        if facts.changes_address {
+            return need::NEW_ADDRESS;
+        }
+        facts.need.unwrap_or(match self.info().family {
             Family::Network => need::OUTAGE,
             Family::Load => need::LOAD,
             Family::Clock => "clock",

@@ -1,11 +1,12 @@
 //! The `kill` fault: SIGKILL or a power loss.
 
 use super::{
-    Aim, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, Reduce, effects_for_each,
+    Aim, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, Reduce, address,
+    effects_for_each,
 };
 use crate::{
     Profile, Service,
-    effect::{ClusterView, Effect, Party, PowerLoss},
+    effect::{ClusterView, Effect, NewAddress, Party, PowerLoss},
     language::{Check, arguments},
     target::{ProcessScope, ProcessSignal, ProcessTarget, Target},
     values::Span,
@@ -28,12 +29,21 @@ arguments! {
         power_loss: bool = false,
         /// the delay before the targets restart. If omitted, they stay down until all faults end
         restart_after: Option<Span>,
+        /// with a system file, the address with which each node returns: `new`, which no host has had,
+        /// or `reused`, which is the former address of another node if one is free. If omitted, it
+        /// keeps its own
+        address: Option<NewAddress>,
     }
     check check
 }
 
 fn check(kill: &Kill, check: &mut Check<'_>) {
     ProcessTarget::check(kill.process.as_ref(), &kill.target, check);
+    let others = [
+        ("`process`", kill.process.is_some()),
+        ("a client as the target", kill.target.includes_clients()),
+    ];
+    address::check(kill.address, &others, check);
     if kill.process.is_some() && kill.power_loss {
         check
             .error(
@@ -53,6 +63,7 @@ pub(super) fn plain(target: &Target, restart_after: Option<Span>) -> Box<dyn sup
     Box::new(Kill {
         target: target.clone(),
         process: None,
+        address: None,
         signal: ProcessSignal::Kill,
         power_loss: false,
         restart_after,
@@ -67,6 +78,7 @@ pub(super) fn with_power_loss(
     Box::new(Kill {
         target: target.clone(),
         process: None,
+        address: None,
         signal: ProcessSignal::Kill,
         power_loss: true,
         restart_after,
@@ -89,6 +101,7 @@ impl Kind for Kill {
             process: ProcessScope::new(self.process.as_ref(), self.signal),
             stays_down: self.restart_after.is_none() && self.process.is_none(),
             need: Some(super::need::of_crash(self.power_loss)),
+            changes_address: self.address.is_some(),
             ..FaultFacts::default()
         }
     }
@@ -122,6 +135,7 @@ impl Draw for Kill {
         Kill {
             target,
             process: None,
+            address: None,
             signal: ProcessSignal::Kill,
             power_loss: rng.ratio(2, 3),
             restart_after,
@@ -135,10 +149,20 @@ impl Draw for Kill {
             self.restart_after = None;
         }
     }
+
+    fn set_address(&mut self, address: NewAddress) {
+        self.address = Some(address);
+    }
 }
 
 impl Reduce for Kill {
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        if self.address.is_some() {
+            return Some(Box::new(Kill {
+                address: None,
+                ..self.clone()
+            }));
+        }
         if self.power_loss {
             return Some(Box::new(Kill {
                 power_loss: false,
@@ -166,7 +190,7 @@ pub(super) fn kill_effect(node: squall_history::NodeId, power_loss: bool) -> Eff
 impl PlannedEffects for PlannedKill {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let power_loss = self.power_loss;
-        effects_for_each(self.target.resolve(view), |party| {
+        let effects = effects_for_each(self.target.resolve(view), |party| {
             let (end, start) = match party {
                 Party::Node(node) => (kill_effect(node, power_loss), Effect::Boot { node }),
                 Party::Client(client) => (
@@ -178,6 +202,7 @@ impl PlannedEffects for PlannedKill {
                 .into_iter()
                 .chain(self.restart_after.map(|after| (after, start)))
                 .collect()
-        })
+        });
+        address::with_change(effects, self.address)
     }
 }

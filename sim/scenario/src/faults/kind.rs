@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     Profile, Service,
-    effect::{ClusterView, Effect, Party},
+    effect::{ClusterView, Effect, NewAddress, Party},
     language::{Alias, Arguments, PlanRng, Value, Visit, canonical, is_consistent},
     target::{NODE_COUNT, ProcessTarget, Target},
 };
@@ -53,6 +53,9 @@ pub(crate) trait Draw: Sized {
 
     /// Limits a random fault to one process of each node, if its kind and target allow that.
     fn limit_to(&mut self, _process: ProcessTarget) {}
+
+    /// Sets the argument `address`, if the kind has it.
+    fn set_address(&mut self, _address: NewAddress) {}
 }
 
 /// The ways in which the shrinker and the search for causes simplify a fault.
@@ -134,6 +137,14 @@ impl<K: Kind> Plannable for K {
 
     fn limit_to(&mut self, process: ProcessTarget) {
         Draw::limit_to(self, process);
+    }
+
+    fn set_address(&mut self, address: NewAddress) {
+        let mut moving = self.clone();
+        Draw::set_address(&mut moving, address);
+        if is_consistent(&moving) {
+            *self = moving;
+        }
     }
 }
 

@@ -46,6 +46,7 @@ pub(crate) fn draw_for_quorum<'f>(
         return Box::new(Kill {
             target: Target::All,
             process: None,
+            address: None,
             signal: ProcessSignal::Kill,
             power_loss: false,
             restart_after: Some(Span::millis(100, 100)),
@@ -101,6 +102,7 @@ fn draw_with(
         5 => Box::new(Kill {
             target: victim.clone(),
             process: None,
+            address: None,
             signal: ProcessSignal::Kill,
             power_loss: true,
             restart_after: Some(duration),

@@ -17,12 +17,13 @@ use squall_history::{Event, GroupRole, NodeId, SeededStream};
 use std::time::Duration;
 
 arguments! {
-    /// Starts a new node and adds it to the cluster, first as a learner and then as a voter.
+    /// Starts a new node and adds it to the cluster, first as a learner and then as a voter. A system
+    /// file needs `membership.add` or `protocol: etcd`.
     pub(crate) struct Grow => PlannedGrow, "a member addition" {
         /// the number of nodes to add, one after another
         nodes: Number<1, 4> = Number(1),
         /// whether the nodes stay learners, which replicate the log but never vote. The system may
-        /// limit their number: the built-in cluster allows one. With a system file, they become
+        /// limit their number: the built-in cluster allows one. With `protocol: etcd`, they become
         /// voters when the faults end
         learner: bool = false,
     }
@@ -38,7 +39,8 @@ arguments! {
 }
 
 arguments! {
-    /// Removes nodes from the cluster. Each exits when it learns of its removal.
+    /// Removes nodes from the cluster. Each exits when it learns of its removal, or is killed after a
+    /// system file's `membership.remove`.
     pub(crate) struct Shrink => PlannedShrink, "a member removal" {
         /// the nodes to remove
         target: NodeTarget,
@@ -110,7 +112,11 @@ impl Kind for Promote {
     const NAME: &'static str = "promote";
     const INFO: KindInfo = KindInfo {
         is_opt_in: true,
-        requires: Grow::INFO.requires,
+        requires: &[
+            Requirement::MemberChanges,
+            Requirement::Joining,
+            Requirement::Learners,
+        ],
         ..KindInfo::new(
             Family::Membership,
             Aim::causing(&[Event::MembershipProposed]).weights([8, 3, 2]),
@@ -138,7 +144,7 @@ impl Reduce for Promote {}
 impl Kind for Shrink {
     const NAME: &'static str = "shrink";
     const INFO: KindInfo = KindInfo {
-        requires: &[Requirement::MemberChanges],
+        requires: &[Requirement::MemberChanges, Requirement::Leaving],
         ..KindInfo::new(
             Family::Membership,
             Aim::causing(&[
@@ -188,7 +194,11 @@ impl Kind for Replace {
     const NAME: &'static str = "replace";
     const INFO: KindInfo = KindInfo {
         includes: &[Kill::NAME],
-        requires: &[Requirement::MemberChanges, Requirement::Joining],
+        requires: &[
+            Requirement::MemberChanges,
+            Requirement::Joining,
+            Requirement::Leaving,
+        ],
         ..KindInfo::new(
             Family::Membership,
             Grow::INFO.aim.weights([3, 2, 1]).on_subset(),

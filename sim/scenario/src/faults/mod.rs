@@ -1,6 +1,7 @@
 //! The kinds of fault. Each is defined in a submodule and listed in [`REGISTRY`].
 
 mod action;
+mod address;
 mod admin;
 mod aim;
 mod aiming;
@@ -10,6 +11,7 @@ mod crash_loop;
 mod damage;
 mod degrade;
 mod disk;
+mod dns;
 pub(crate) mod facts;
 mod failpoint;
 mod family;
@@ -37,6 +39,7 @@ mod send;
 mod shards;
 mod stop;
 
+pub use address::ADDRESS_CHANGED;
 use aim::Aim;
 pub(crate) use aiming::{AimContext, Strike, pick_weighted};
 pub use facts::{FaultFacts, LeavableSpike, PlannedFacts};
@@ -107,6 +110,9 @@ pub const REGISTRY: &[FaultKind] = &[
     FaultKind::of::<message::DelayMessages>(),
     FaultKind::of::<message::HoldMessages>(),
     FaultKind::of::<message::DuplicateRequests>(),
+    FaultKind::of::<dns::Slow>(),
+    FaultKind::of::<dns::Fail>(),
+    FaultKind::of::<dns::Stale>(),
 ];
 
 /// The kinds with which an aimed swarm degrades all links or disks. Each entry is equally likely.
@@ -126,6 +132,14 @@ pub(crate) const PROMOTE: &str = members::Promote::NAME;
 /// The kinds that can be limited to one process.
 pub(crate) const ON_ONE_PROCESS: &[&str] =
     &[kill::Kill::NAME, stop::Stop::NAME, pause::Pause::NAME];
+
+/// The kinds that can give nodes other addresses.
+pub(crate) const WITH_ADDRESS: &[&str] = &[
+    kill::Kill::NAME,
+    restart::Restart::NAME,
+    stop::Stop::NAME,
+    rolling::RollingRestart::NAME,
+];
 
 /// Returns the kind of fault with this name.
 pub fn find(name: &str) -> Option<&'static FaultKind> {

@@ -23,6 +23,12 @@ pub const FAILED_SYNC: &str = "failed-sync";
 pub const FAILED_READ: &str = "failed-read";
 /// Errors of several kinds of disk operation.
 pub const DISK_ERROR: &str = "disk-error";
+/// A restart after which a node has another address.
+pub const NEW_ADDRESS: &str = "new-address";
+/// A DNS query that is slow or fails.
+pub const FAILED_LOOKUP: &str = "failed-lookup";
+/// A DNS response with former addresses.
+pub const STALE_LOOKUP: &str = "stale-lookup";
 
 /// Returns the need for a crash.
 pub(super) fn of_crash(power_loss: bool) -> &'static str {

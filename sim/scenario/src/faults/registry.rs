@@ -96,7 +96,7 @@ impl FaultKind {
 
 /// The YAML keys that group several fault kinds. For example, `clock-jump` is written `clock: {
 /// jump: ... }`.
-pub const GROUPS: &[&str] = &["clock", "disk", "load", "message"];
+pub const GROUPS: &[&str] = &["clock", "disk", "dns", "load", "message"];
 
 impl FaultKind {
     /// Returns the YAML key of this kind, and its nested key if it has one.

@@ -1,12 +1,12 @@
 //! The `restart` fault: kills nodes and starts them again immediately.
 
 use super::{
-    Aim, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, PlannedFacts, Reduce,
+    Aim, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, PlannedFacts, Reduce, address,
     effects_for_each, facts::Unseen, kill::Kill,
 };
 use crate::{
     Decoder, Profile, Service, Vocabulary,
-    effect::{ClusterView, Effect, PowerLoss},
+    effect::{ClusterView, Effect, NewAddress, PowerLoss},
     language::{Check, Part, PlanRng, Value, Visit, arguments, schema},
     target::{NodeTarget, Target},
     values::{Span, integer_range_schema, parse_integer_range},
@@ -34,11 +34,16 @@ arguments! {
         /// with `unseen`, the time from the nodes' readiness until the commands continue. If
         /// omitted, `liveness.within`
         warm_up: Option<Span>,
+        /// with a system file, the address with which each node returns: `new`, which no host has had,
+        /// or `reused`, which is the former address of another node if one is free. If omitted, it
+        /// keeps its own
+        address: Option<NewAddress>,
     }
     check check
 }
 
 fn check(restart: &Restart, check: &mut Check<'_>) {
+    address::check(restart.address, &[("`unseen`", restart.unseen)], check);
     let binary = check.profile().binary.as_ref();
     let lacks_commands = binary.map_or(check.capabilities().is_some(), |binary| {
         binary.client_commands.is_empty()
@@ -129,6 +134,7 @@ impl Restart {
             unseen: false,
             after_responses: Responses { min: 1, max: 1 },
             warm_up: None,
+            address: None,
         }
     }
 }
@@ -144,6 +150,7 @@ impl Kind for Restart {
         FaultFacts {
             need: Some(super::need::of_crash(self.power_loss)),
             is_unseen: self.unseen,
+            changes_address: self.address.is_some(),
             ..FaultFacts::default()
         }
     }
@@ -153,6 +160,10 @@ impl Draw for Restart {
     fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let targets = [Target::One, Target::LEADER, Target::Minority, Target::All];
         Restart::of(rng.pick(&targets).clone())
+    }
+
+    fn set_address(&mut self, address: NewAddress) {
+        self.address = Some(address);
     }
 }
 
@@ -165,6 +176,12 @@ impl Reduce for Restart {
     }
 
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        if self.address.is_some() {
+            return Some(Box::new(Restart {
+                address: None,
+                ..self.clone()
+            }));
+        }
         let weaker = Restart {
             power_loss: false,
             ..self.clone()
@@ -176,12 +193,13 @@ impl Reduce for Restart {
 impl PlannedEffects for PlannedRestart {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let power_loss = self.power_loss.then_some(PowerLoss::Everything);
-        effects_for_each(self.target.nodes(view), |node| {
+        let effects = effects_for_each(self.target.nodes(view), |node| {
             vec![
                 (Duration::ZERO, Effect::Kill { node, power_loss }),
                 (Duration::ZERO, Effect::Boot { node }),
             ]
-        })
+        });
+        address::with_change(effects, self.address)
     }
 
     fn facts(&self) -> PlannedFacts {

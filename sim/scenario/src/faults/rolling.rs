@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     Decoder, Profile, Service, Vocabulary,
-    effect::{ClusterView, Effect, Signal},
+    effect::{ClusterView, Effect, NewAddress, Signal},
     language::{Part, PlanRng, Value, Visit, arguments, schema},
     values::Span,
     yaml::{self, Node},
@@ -34,6 +34,10 @@ arguments! {
         /// whether the nodes restart with the `upgrade` binary of the system file, which they then
         /// run until the end
         upgrade: bool = false,
+        /// with a system file, the address with which each node returns: `new`, which no host has had,
+        /// or `reused`, which is the former address of another node if one is free. If omitted, it
+        /// keeps its own
+        address: Option<NewAddress>,
     }
 }
 
@@ -146,6 +150,7 @@ impl Kind for RollingRestart {
                 Some(_) => super::need::STOP,
                 None => super::need::of_crash(self.power_loss),
             }),
+            changes_address: self.address.is_some(),
             ..FaultFacts::default()
         }
     }
@@ -164,12 +169,23 @@ impl Draw for RollingRestart {
             power_loss: rng.ratio(1, 2),
             grace: None,
             upgrade: false,
+            address: None,
         }
+    }
+
+    fn set_address(&mut self, address: NewAddress) {
+        self.address = Some(address);
     }
 }
 
 impl Reduce for RollingRestart {
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        if self.address.is_some() {
+            return Some(Box::new(RollingRestart {
+                address: None,
+                ..self.clone()
+            }));
+        }
         let weaker = RollingRestart {
             power_loss: false,
             ..self.clone()
@@ -205,6 +221,10 @@ impl PlannedEffects for PlannedRollingRestart {
                 at += grace;
             }
             effects.push((at, kill_effect(node, self.power_loss)));
+            if let Some(address) = self.address {
+                let nodes = vec![node];
+                effects.push((at, Effect::Readdress { nodes, address }));
+            }
             effects.push((at + self.down, Effect::Boot { node }));
             at += self.down + self.gap;
         }

@@ -1,13 +1,13 @@
 //! The `stop` fault: a graceful shutdown, as in an upgrade or when an orchestrator moves a process.
 
 use super::{
-    Aim, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, PlannedFacts, Reduce,
+    Aim, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, PlannedFacts, Reduce, address,
     common_target, effects_for_each,
     kill::{Kill, kill_effect},
 };
 use crate::{
     Profile, Service,
-    effect::{ClusterView, Effect, Signal},
+    effect::{ClusterView, Effect, NewAddress, Signal},
     language::{arguments, word_value},
     target::{NodeTarget, ProcessScope, ProcessSignal, ProcessTarget},
     values::Span,
@@ -32,6 +32,13 @@ arguments! {
         /// the delay from the end of `grace` to the restart, even if the nodes exit earlier. If
         /// omitted, they stay down until all faults end
         restart_after: Option<Span>,
+        /// with a system file, the address with which each node returns: `new`, which no host has had,
+        /// or `reused`, which is the former address of another node if one is free. If omitted, it
+        /// keeps its own
+        address: Option<NewAddress>,
+    }
+    check |stop, check| {
+        address::check(stop.address, &[("`process`", stop.process.is_some())], check);
     }
 }
 
@@ -50,6 +57,7 @@ impl Kind for Stop {
         FaultFacts {
             process: ProcessScope::new(self.process.as_ref(), ProcessSignal::Kill),
             stays_down: self.restart_after.is_none() && self.process.is_none(),
+            changes_address: self.address.is_some(),
             ..FaultFacts::default()
         }
     }
@@ -63,6 +71,7 @@ impl Draw for Stop {
         Stop {
             target: NodeTarget(target),
             process: None,
+            address: None,
             signal: Signal::Terminate,
             grace,
             restart_after: Some(Span::millis(0, 1_000)),
@@ -73,10 +82,20 @@ impl Draw for Stop {
         self.process = Some(process);
         self.restart_after = None;
     }
+
+    fn set_address(&mut self, address: NewAddress) {
+        self.address = Some(address);
+    }
 }
 
 impl Reduce for Stop {
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        if self.address.is_some() {
+            return Some(Box::new(Stop {
+                address: None,
+                ..self.clone()
+            }));
+        }
         let after = |span: Span| Span {
             min: span.min + self.grace.min,
             max: span.max + self.grace.max,
@@ -84,6 +103,7 @@ impl Reduce for Stop {
         Some(Box::new(Kill {
             target: self.target.0.clone(),
             process: self.process.clone(),
+            address: None,
             signal: ProcessSignal::Kill,
             power_loss: false,
             restart_after: self.restart_after.map(after),
@@ -93,7 +113,7 @@ impl Reduce for Stop {
 
 impl PlannedEffects for PlannedStop {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        effects_for_each(self.target.nodes(view), |node| {
+        let effects = effects_for_each(self.target.nodes(view), |node| {
             let request = (
                 Duration::ZERO,
                 Effect::Stop {
@@ -108,7 +128,8 @@ impl PlannedEffects for PlannedStop {
                 .into_iter()
                 .chain(start)
                 .collect()
-        })
+        });
+        address::with_change(effects, self.address)
     }
 
     fn facts(&self) -> PlannedFacts {

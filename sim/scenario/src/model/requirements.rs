@@ -9,6 +9,7 @@ pub(super) use acceptance::check;
 
 use super::{
     Expect,
+    chains::Chains,
     scenario::Scenario,
     scenario_file::ScenarioFile,
     schedule::ScheduledFault,
@@ -17,7 +18,11 @@ use super::{
     swarm::{Swarm, SwarmShape, Vary},
     untestable::STABLE_LEADER,
 };
-use crate::{format_duration, vocabulary::BinarySystem};
+use crate::{
+    faults::{self, ADDRESS_CHANGED, Family},
+    format_duration,
+    vocabulary::BinarySystem,
+};
 use squall_history::{
     CommandOp, Event,
     claims::{CUTS, FAULTS, INVARIANT, RACES},
@@ -129,6 +134,11 @@ impl Scenario {
             }
         }
         all.extend(self.drawn_values(swarm.as_ref(), swarm_shape));
+        for requirement in self.deployment_requirements() {
+            if all.iter().all(|other| other.name != requirement.name) {
+                all.push(requirement);
+            }
+        }
         if let Some(system) = &spec.profile().binary {
             all.extend(self.system_requirements(system));
         }
@@ -154,6 +164,8 @@ impl Scenario {
         let SwarmShape {
             chains,
             params,
+            // `deployment_requirements` covers this.
+            addresses: _,
             // The rest of what a swarm draws is only counted.
             feedback: _,
             aimed: _,
@@ -191,6 +203,25 @@ impl Scenario {
         all
     }
 
+    /// Returns a requirement for each change of the deployment that the user has enabled for the swarm.
+    /// A command of `membership` that never succeeds would otherwise go unnoticed.
+    fn deployment_requirements(&self) -> Vec<Requirement> {
+        let draws_changes = self.profile().has_member_commands()
+            && !matches!(self.swarm_shape.chains, Some(Chains::Named(_)));
+        let kinds = self.applicable_swarm_kinds();
+        let draws = |need| {
+            let mut kinds = kinds.iter().filter_map(|name| faults::find(name));
+            draws_changes && kinds.any(|it| it.family == Family::Membership && it.requires(need))
+        };
+        let events = [
+            (ADDRESS_CHANGED, !self.swarm_shape.addresses.0.is_empty()),
+            (Event::MemberAdded, draws(faults::Requirement::Joining)),
+            (Event::MemberRemoved, draws(faults::Requirement::Leaving)),
+        ];
+        let enabled = events.into_iter().filter(|(_, is_enabled)| *is_enabled);
+        Vec::from_iter(enabled.map(|(event, _)| required(event.name(), Evidence::Event(event))))
+    }
+
     fn system_requirements(&self, system: &BinarySystem) -> Vec<Requirement> {
         let BinarySystem {
             invariants,
@@ -200,6 +231,7 @@ impl Scenario {
             params: _,
             param_overrides: _,
             // Every run has the setup steps and the checks, and an action is a fault.
+            // `deployment_requirements` covers those of `membership`.
             commands: _,
             // These describe the system, and request nothing.
             name: _,
@@ -216,6 +248,8 @@ impl Scenario {
             has_election_range: _,
             min_election_heartbeats: _,
             can_upgrade: _,
+            fixed_addresses: _,
+            member_role: _,
             lists_peers: _,
             roles: _,
             setup_wait: _,

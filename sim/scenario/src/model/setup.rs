@@ -2,7 +2,7 @@
 
 use super::{scenario_file::ScenarioFile, spec::Spec};
 use crate::{
-    CommandSpec, Decoder, Params, Precondition, Profile, Vocabulary,
+    CommandSpec, Decoder, JoinMoment, Params, Precondition, Profile, Vocabulary,
     language::{Value, as_written, word_value, words},
     yaml::{Diagnostic, Node},
 };
@@ -19,6 +19,16 @@ words! {
         DuringFaults = "during-faults",
     }
 }
+
+word_value!(
+    JoinMoment,
+    "a moment in a new node's start",
+    [
+        ("ready", JoinMoment::Ready),
+        ("started", JoinMoment::Started),
+        ("before-start", JoinMoment::BeforeStart)
+    ]
+);
 
 word_value!(
     Precondition,

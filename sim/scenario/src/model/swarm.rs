@@ -4,6 +4,7 @@ use super::chains::Chains;
 use super::names::Name;
 use crate::{
     Decoder, Vocabulary,
+    effect::NewAddress,
     faults::{self, Family, Point},
     language::{Value, arguments, as_written, default_arguments, word_value, words},
     target::ProcessPattern,
@@ -83,6 +84,9 @@ arguments! {
         /// with a system file, patterns for processes that the service replaces by itself. Half of
         /// the `kill`, `stop` and `pause` faults get one of them as their `process`
         processes: UniqueList<ProcessPattern>,
+        /// with a system file, the values of `address` for the `kill`, `restart`, `stop` and
+        /// `rolling-restart` faults that seeds draw. In half of the seeds, two thirds of them get one
+        addresses: UniqueList<NewAddress>,
         /// the system's parameters for which each seed draws one of the allowed values
         params: UniqueList<Name>,
     }

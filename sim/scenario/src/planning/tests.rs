@@ -205,6 +205,9 @@ fn a_swarm_uses_every_kind_over_many_seeds_and_few_in_each() {
         "message-delay",
         "message-hold",
         "message-duplicate",
+        "dns-slow",
+        "dns-fail",
+        "dns-stale",
     ] {
         assert!(all.insert(kind), "a swarm must name {kind}");
     }

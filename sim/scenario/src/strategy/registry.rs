@@ -1,8 +1,8 @@
 //! The list of all strategies.
 
 use super::{
-    aimed, chains, conditions, crash_points, interface::Strategy, params, picked, requests, rounds,
-    steps, test_schedules, unseen, vary, warm_up,
+    addresses, aimed, chains, conditions, crash_points, interface::Strategy, params, picked,
+    requests, rounds, steps, test_schedules, unseen, vary, warm_up,
 };
 use crate::{Decoder, model::Scenario, yaml::SourceLocation};
 
@@ -20,6 +20,8 @@ pub(crate) const REGISTRY: &[&dyn Strategy] = &[
     &conditions::Conditions,
     &warm_up::WarmSetups,
     &requests::Requests,
+    // This changes the faults that have been drawn, but not those of the scenario's steps.
+    &addresses::NewAddresses,
     &steps::Steps,
     &params::VariedParams,
     &rounds::RoundSettings,

@@ -55,6 +55,10 @@ pub struct BinarySystem {
     pub min_election_heartbeats: u32,
     /// Whether the system file names a second binary to upgrade to.
     pub can_upgrade: bool,
+    /// The reason why the nodes cannot get other addresses, if they cannot.
+    pub fixed_addresses: Option<&'static str>,
+    /// The position in `roles` of the role whose nodes the `membership` commands add and remove.
+    pub member_role: Option<usize>,
     /// Whether the nodes get a list of their peers, and so work in a cluster of any size.
     pub lists_peers: bool,
     /// The kinds of node. If empty, all nodes are alike.
@@ -63,7 +67,7 @@ pub struct BinarySystem {
     pub setup_wait: Option<Duration>,
     /// Whether the setup ends with a wait for an SDK's setup message, which need not arrive.
     pub expects_setup_message: bool,
-    /// The setup steps, actions and checks, each in their order.
+    /// The setup steps, actions, checks and `membership` commands, each in their order.
     pub commands: Vec<CommandSpec>,
     /// The `commands`, and those of all test templates.
     pub client_commands: Vec<CommandOp>,
@@ -105,6 +109,8 @@ impl BinarySystem {
             has_election_range: false,
             min_election_heartbeats: 1,
             can_upgrade: false,
+            fixed_addresses: None,
+            member_role: None,
             lists_peers: false,
             roles: Vec::new(),
             setup_wait: None,

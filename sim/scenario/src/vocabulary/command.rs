@@ -17,6 +17,8 @@ pub enum Placement {
     Node(NodeId),
     /// Every node of the role at this position in the system file.
     Role(usize),
+    /// The node that the command adds or removes.
+    Member,
 }
 
 /// The state that a setup step waits for.
@@ -31,6 +33,18 @@ pub enum Precondition {
     Started,
 }
 
+/// The moment at which a command adds a new node to the cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum JoinMoment {
+    /// The node is ready.
+    Ready,
+    /// Its program has started.
+    Started,
+    /// It starts only after the command has succeeded.
+    BeforeStart,
+}
+
 /// The part of a run to which a command belongs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -43,6 +57,20 @@ pub enum CommandPhase {
     Check,
     /// A step of `setup` that waits up to this time for the setup message of an SDK.
     SetupMessage(Duration),
+    /// The command of `membership` that adds a node.
+    AddMember(JoinMoment),
+    /// The command of `membership` that removes a node.
+    RemoveMember,
+}
+
+impl CommandPhase {
+    /// Returns whether this is a command of `membership`.
+    pub fn changes_members(self) -> bool {
+        matches!(
+            self,
+            CommandPhase::AddMember(_) | CommandPhase::RemoveMember
+        )
+    }
 }
 
 /// One command of a system file. It displays as a phrase such as `setup step 2`.
@@ -55,12 +83,19 @@ pub struct CommandSpec {
     pub name: String,
     /// The nodes on which it runs.
     pub on: Placement,
+    /// The node that this execution of a `membership` command adds or removes.
+    pub member: Option<NodeId>,
 }
 
 impl CommandSpec {
     /// Describes a command.
     pub fn new(phase: CommandPhase, name: String, on: Placement) -> CommandSpec {
-        CommandSpec { phase, name, on }
+        CommandSpec {
+            phase,
+            name,
+            on,
+            member: None,
+        }
     }
 }
 
@@ -72,6 +107,9 @@ impl fmt::Display for CommandSpec {
             }
             CommandPhase::Action => write!(f, "action `{}`", self.name),
             CommandPhase::Check => write!(f, "check `{}`", self.name),
+            CommandPhase::AddMember(_) | CommandPhase::RemoveMember => {
+                write!(f, "command `membership.{}`", self.name)
+            }
         }
     }
 }

@@ -13,7 +13,7 @@ mod system;
 
 pub(crate) use binary::reason_for;
 pub use binary::{BinarySystem, DeclaredInvariant};
-pub use command::{CommandPhase, CommandSpec, Placement, Precondition};
+pub use command::{CommandPhase, CommandSpec, JoinMoment, Placement, Precondition};
 pub use guarantees::{GracefulRestarts, Guarantees};
 pub use named::{Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem};
 pub use params::{AllowedParams, Params};

@@ -92,6 +92,17 @@ impl Profile {
         self.guarantees.graceful_restarts.covers(name)
     }
 
+    /// Returns whether a system file's commands change the cluster's membership.
+    pub fn has_member_commands(&self) -> bool {
+        let mut commands = self.binary.iter().flat_map(|binary| &binary.commands);
+        commands.any(|command| command.phase.changes_members())
+    }
+
+    /// Returns whether faults can change the cluster's membership.
+    pub(crate) fn can_change_members(&self) -> bool {
+        self.capabilities.admin || self.has_member_commands()
+    }
+
     /// Returns whether `--set` fixes the parameter `name`.
     pub(crate) fn overrides_param(&self, name: &str) -> bool {
         let mut binary = self.binary.iter();

@@ -1305,6 +1305,7 @@ fn corpus() -> String {
     }
     text.push_str(&binary_corpus());
     text.push_str(&role_corpus());
+    text.push_str(&deployment_corpus());
     text.push_str(&own_test_corpus());
     let for_binaries = render_diagnostics(
         "format: 1\nname: x\nduration: 5s\ncluster: { cpus: 2 }\nworkloads: all\n\
@@ -1364,6 +1365,79 @@ fn binary_corpus() -> String {
             "## a system file, with {cluster}\n{}\n",
             parsed.unwrap_err()
         )
+    };
+    cases.map(render).concat()
+}
+
+/// Returns the diagnostics of addresses, DNS faults and membership changes that a system rules out.
+fn deployment_corpus() -> String {
+    use squall_scenario::{BinarySystem, CommandPhase, CommandSpec, Placement};
+    let plain = BinarySystem::new("server", "primary-backup");
+    let mut fixed = plain.clone();
+    fixed.fixed_addresses = Some("its files have addresses");
+    let mut changing = plain.clone();
+    let name = "remove".to_string();
+    changing.commands = vec![CommandSpec::new(
+        CommandPhase::RemoveMember,
+        name,
+        Placement::One,
+    )];
+    let fault = |fault: &str| format!("faults: [{{ at: 1s, {fault} }}]");
+    let cases = [
+        (None, fault("restart: { target: one, address: new }")),
+        (None, fault("dns: { fail: { target: one, for: 1s } }")),
+        (None, "swarm: { addresses: [new] }".to_string()),
+        (
+            Some(&fixed),
+            fault("restart: { target: one, address: reused }"),
+        ),
+        (Some(&plain), fault("kill: { target: one, address: old }")),
+        (Some(&plain), fault("kill: { target: c1, address: new }")),
+        (
+            Some(&plain),
+            fault("stop: { target: one, process: any, address: new }"),
+        ),
+        (
+            Some(&plain),
+            fault("restart: { target: one, unseen: true, address: new }"),
+        ),
+        (
+            Some(&plain),
+            fault("dns: { slow: { target: one, by: 0s, for: 1s } }"),
+        ),
+        (
+            Some(&plain),
+            fault("dns: { fail: { target: one, error: lost, for: 1s } }"),
+        ),
+        (Some(&plain), fault("dns: { stale: 3 }")),
+        (Some(&plain), fault("grow: {}")),
+        (
+            Some(&plain),
+            "swarm: { kinds: [pause], addresses: [new] }".to_string(),
+        ),
+        (Some(&changing), fault("grow: { learner: true }")),
+        (
+            Some(&changing),
+            "sometimes: [member-added, membership-proposed]".to_string(),
+        ),
+    ];
+    let render = |(binary, keys): (Option<&BinarySystem>, String)| {
+        let source = format!(
+            "format: 1\nname: x\nsystem: primary-backup\nduration: 5s\n\
+             workloads: [register: {{}}]\n{keys}\n"
+        );
+        let text = match binary.cloned().map(Arc::new) {
+            None => render_diagnostics(&source),
+            Some(binary) => squall_scenario::testing::parse_for_binaries(
+                "x.yaml",
+                &source,
+                &vocabulary(),
+                &binary,
+            )
+            .unwrap_err()
+            .to_string(),
+        };
+        format!("## deployment, with {keys}\n{text}\n")
     };
     cases.map(render).concat()
 }

@@ -46,6 +46,7 @@ fn example_faults(include: fn(&faults::FaultKind) -> bool) -> String {
         .filter(|kind| include(kind) && kind.name != "promote")
         .filter(|kind| !kind.requires(faults::Requirement::Actions))
         .filter(|kind| !kind.requires(faults::Requirement::MachineCode))
+        .filter(|kind| !kind.requires(faults::Requirement::Dns))
         .map(|kind| format!("  - {}\n    {}\n", when(kind.example), kind.example))
         .collect()
 }

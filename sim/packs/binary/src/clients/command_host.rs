@@ -2,13 +2,14 @@
 
 use crate::{
     clients::{protocol::nodes_variable, transcript::Transcript},
-    file::{ClientCommand, Document, SystemFile, Topology, with_params},
+    file::{ClientCommand, Document, NodeKind, Peers, SystemFile, Topology, with_params},
     nodes::{
         command::Invocation,
         incidents::{Host, Monitor},
         launch::Launch,
         programs::client_command_program,
     },
+    template::Values,
 };
 use squall_collections::Collect;
 use squall_env::Env;
@@ -16,9 +17,9 @@ use squall_history::{CommandOp, Dependency, NodeId, OpId};
 use squall_machine::{AbortKind, Process, host_ipv6};
 use squall_run::{
     BoxFuture, CommandFailure, CommandHost, CommandHostContext, Execution, ExecutionEvidence,
-    SimEnv,
+    SimEnv, SimNet,
 };
-use squall_scenario::{BinarySystem, FAULT_KINDS, faults::Family};
+use squall_scenario::{BinarySystem, FAULT_KINDS, Params, faults::Family};
 use squall_supervisor::{CommandRunner, Program, RunOptions, Traffic};
 use std::{
     collections::BTreeMap,
@@ -109,26 +110,22 @@ impl CommandPrograms {
         document: &Document,
         context: CommandHostContext,
     ) -> Box<dyn CommandHost> {
-        let topology = Topology::current(document);
-        let params = document.revealed(&context.params);
-        let values = with_params(topology.client_values(&document.peers), &params);
-        let commands = self.all.iter().map(|(name, it, launch)| {
-            let invocation = Invocation::new(
-                format!("command `{name}`"),
-                &it.command,
-                launch,
-                &it.options.env.0,
-                &values,
-            );
-            (name.clone(), (it.clone(), invocation))
-        });
+        let source = CommandSource {
+            all: self.all.clone(),
+            kinds: document.kinds(),
+            peers: document.peers.clone(),
+            params: document.revealed(&context.params),
+            net: SimNet::current(),
+        };
         let (monitor, mut options) = (
             Monitor::new(Host::Client, &document.expected_failures.0),
             RunOptions::default(),
         );
         options.observer = Some(monitor.observer());
         let runner = CommandRunner::beside(&mut options);
-        let mut shell = self.shell.with(&[], &[], &values);
+        let mut shell = self
+            .shell
+            .with(&[], &[], &source.values(&source.topology()));
         document.publish_to(&mut shell);
         drop(SimEnv::spawn(serve(
             shell,
@@ -137,15 +134,62 @@ impl CommandPrograms {
             context,
         )));
         Box::new(Running {
-            commands: commands.collect(),
-            nodes: nodes_variable(&topology),
+            prepared: Mutex::new(source.prepare(BTreeMap::new())),
+            source,
             runner,
             seen: Arc::default(),
-            addresses: addresses(&topology),
             transcripts: Mutex::default(),
             process: Process::running().expect("a command runs in a simulated process"),
             monitor,
         })
+    }
+}
+
+/// The commands, and all that their placeholders depend on.
+struct CommandSource {
+    all: Vec<(String, ClientCommand, Launch)>,
+    kinds: Vec<NodeKind>,
+    peers: Peers,
+    params: Params,
+    net: SimNet,
+}
+
+/// The commands for one state of the nodes' addresses and of the membership.
+struct Prepared {
+    /// The revision of the machine's directory in that state.
+    revision: u32,
+    commands: BTreeMap<String, (ClientCommand, Result<Invocation, CommandFailure>)>,
+    /// The value of `SQUALL_NODES`.
+    nodes: String,
+    /// The node that has each address, or that had it last.
+    addresses: BTreeMap<IpAddr, NodeId>,
+}
+
+impl CommandSource {
+    fn topology(&self) -> Topology {
+        Topology::of_network(&self.kinds, &self.net)
+    }
+
+    fn values(&self, topology: &Topology) -> Values {
+        with_params(topology.client_values(&self.peers), &self.params)
+    }
+
+    /// Replaces the placeholders with their current values. `known` has the earlier addresses.
+    fn prepare(&self, mut known: BTreeMap<IpAddr, NodeId>) -> Prepared {
+        let topology = self.topology();
+        let values = self.values(&topology);
+        let commands = self.all.iter().map(|(name, it, launch)| {
+            let (label, env) = (format!("command `{name}`"), &it.options.env.0);
+            let invocation = Invocation::new(label, &it.command, launch, env, &values);
+            (name.clone(), (it.clone(), invocation))
+        });
+        known.extend(addresses(&topology));
+        Prepared {
+            revision: self.net.directory_revision(),
+            commands: commands.collect(),
+            nodes: nodes_variable(&topology),
+            addresses: known,
+        }
     }
 }
 
@@ -196,19 +240,26 @@ struct Seen {
 }
 
 struct Running {
-    commands: BTreeMap<String, (ClientCommand, Result<Invocation, CommandFailure>)>,
-    /// The value of `SQUALL_NODES`.
-    nodes: String,
+    source: CommandSource,
+    prepared: Mutex<Prepared>,
     runner: CommandRunner,
     seen: Arc<Mutex<BTreeMap<String, Seen>>>,
     /// The executions whose evidence has not been taken.
     transcripts: Mutex<BTreeMap<OpId, Transcript>>,
     process: Arc<Process>,
-    addresses: BTreeMap<IpAddr, NodeId>,
     monitor: Arc<Monitor>,
 }
 
 impl Running {
+    /// Returns the commands for the current addresses and members.
+    fn prepared(&self) -> MutexGuard<'_, Prepared> {
+        let mut prepared = self.prepared.lock().expect("this mutex is never poisoned");
+        if prepared.revision != self.source.net.directory_revision() {
+            *prepared = self.source.prepare(std::mem::take(&mut prepared.addresses));
+        }
+        prepared
+    }
+
     fn transcripts(&self) -> MutexGuard<'_, BTreeMap<OpId, Transcript>> {
         self.transcripts
             .lock()
@@ -223,11 +274,11 @@ impl Running {
 
 impl CommandHost for Running {
     fn run(&self, execution: Execution) -> BoxFuture<'static, Result<(), CommandFailure>> {
-        let (command, invocation) = self.commands[&execution.command].clone();
+        let (command, invocation) = self.prepared().commands[&execution.command].clone();
         let env = [
             ("SQUALL_EXECUTION", execution.op.0.to_string()),
             ("SQUALL_CLIENT", execution.client.to_string()),
-            ("SQUALL_NODES", self.nodes.clone()),
+            ("SQUALL_NODES", self.prepared().nodes.clone()),
             ("ANTITHESIS_STOP_FAULTS", STOP_FAULTS.to_string()),
         ];
         let env = env.map(|(name, value)| (name.to_string(), value)).into();
@@ -275,11 +326,12 @@ impl CommandHost for Running {
 
     fn take_evidence(&self, op: OpId) -> ExecutionEvidence {
         let transcript = self.transcripts().remove(&op);
-        let evidence = transcript.map(|it| it.evidence(self.process.run_time(), &self.addresses));
+        let evidence =
+            transcript.map(|it| it.evidence(self.process.run_time(), &self.prepared().addresses));
         evidence.unwrap_or_default()
     }
 
     fn is_strict(&self, command: &str) -> bool {
-        self.commands[command].0.strict
+        self.prepared().commands[command].0.strict
     }
 }

@@ -287,9 +287,9 @@ impl Launch {
         let mut program = self.program.clone();
         if let (Some(document), Some(_)) = (&self.with_roles, Process::running()) {
             // The service's own entries take precedence.
-            let mut aliases = Topology::current(document).aliases();
+            let mut aliases = Topology::current(document).node_aliases();
             aliases.retain(|it| program.host_aliases.iter().all(|own| own.0 != it.0));
-            program.host_aliases.extend(aliases);
+            program.node_aliases = aliases;
         }
         program
             .args

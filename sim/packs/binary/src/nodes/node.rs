@@ -3,16 +3,17 @@
 use crate::{
     events::{self, CACHE_EMPTIED, JOB_COMPLETED, NODE_EXITED},
     file::{
-        Boot, Command, Document, NodeKind, Restart, StopSignal, Survey, Topology, invariants_of,
-        shared_mounts, with_params,
+        Command, Document, NodeKind, Restart, StopSignal, Survey, invariants_of, shared_mounts,
     },
     nodes::{
         command::Invocation,
         crash::{Nature, is_bug},
         exit::{Circumstances, Conclusion, conclude},
+        files,
         incidents::{Host, Monitor},
         invariants::InvariantReader,
-        programs::RolePrograms,
+        placeholders::Placeholders,
+        programs::{RolePrograms, Version},
         progress::{EARLY_EXIT, Progress, abort, describe, describe_unavailable},
         start_order::{await_dependencies, dependent_role},
         startup, status,
@@ -27,13 +28,13 @@ use crate::{
         test_program::{TestRun, with_output_variable},
         test_selection::{select, with_selection},
     },
-    template::Values,
+    template::{Template, Values},
 };
 use squall_env::{Env, Net, timeout_at};
 use squall_history::{ExitDetails, Identity, IncidentKind, NodeId, error_incident};
 use squall_machine::{Process, TcpState};
 use squall_run::{
-    BoxFuture, CommandFailure, Lifecycle, NodeContext, SimDisk, SimEnv,
+    BoxFuture, CommandFailure, Lifecycle, NodeContext, SimEnv,
     protocol::{Member, Ports, Protocol, Readiness},
 };
 use squall_scenario::CommandSpec;
@@ -80,11 +81,9 @@ pub(crate) struct Launcher {
 impl Launcher {
     /// Runs the node's program until it exits. An error is a fatal exit.
     pub(crate) async fn boot(self: Arc<Self>, node: NodeContext) -> Result<(), String> {
-        let mut topology = Topology::new(&self.kinds, node.hosts.values().map(|host| host.ip()));
+        let mut placeholders = Placeholders::new(&self.document, &node);
+        let topology = placeholders.topology(&self.kinds);
         let own = topology.node(node.id).clone();
-        topology
-            .nodes
-            .retain(|other| node.members.contains_key(&other.id) || other.id == node.id);
         let (kind, ports, lifecycle) = (
             &self.kinds[own.kind],
             own.ports.of_protocol(),
@@ -159,15 +158,8 @@ impl Launcher {
         let Some(members) = self.join(&node, ports).await else {
             return Ok(());
         };
-        let boot = Boot {
-            cluster: &node.cluster,
-            joins: node.joins,
-            members: if kind.role.is_some() { &[] } else { &members },
-        };
-        let values = with_params(
-            topology.node_values(&own, &kind.peers, &boot),
-            &self.document.revealed(node.params()),
-        );
+        placeholders.reported = members;
+        let values = placeholders.values(&self.kinds, None);
         if kind.is_cache && lifecycle.discard_suspect_data() {
             node.reporter
                 .report(events::observation(CACHE_EMPTIED.name()));
@@ -177,7 +169,7 @@ impl Launcher {
             .as_ref()
             .filter(|_| lifecycle.begin_preparing());
         if !launch.has_image()
-            && let Err(error) = install_files(kind, &values, &node.disk)
+            && let Err(error) = self.write_files(kind, &values, &node)
         {
             return abort(&format!("cannot write the system file's `files`: {error}")).await;
         }
@@ -193,11 +185,7 @@ impl Launcher {
             program.container.files = files.collect();
         }
         let invoke = |label: String, command: &Command| {
-            let launch = version.commands.get(&command.program());
-            let launch = launch.ok_or_else(|| {
-                CommandFailure::new("needs the image of another role".to_string())
-            })?;
-            Invocation::new(label, command, &launch.with_cpus(node.cpus()), env, &values)
+            invocation(label, command, (version, node.cpus()), env, &values)
         };
         if let Some(command) = preparation {
             let mut command = invoke("`prepare`".to_string(), command);
@@ -248,8 +236,6 @@ impl Launcher {
         }
         let mut options = progress.service_options(kind);
         if self.document.setup.is_some() || self.document.commands().next().is_some() {
-            let commands = self.document.commands();
-            let all = commands.map(|(spec, it)| (spec.clone(), invoke(spec.to_string(), it)));
             let runner = CommandRunner::beside(&mut options);
             if let Some((check, launch)) = &version.health {
                 let (label, launch) = (
@@ -274,7 +260,9 @@ impl Launcher {
                 )));
             }
             if !kind.is_job {
-                accept_commands(&node, all.collect(), runner);
+                let source = (own.kind, progress.is_upgraded);
+                self.clone()
+                    .serve_commands(&node, source, placeholders, runner);
             }
         }
         if lifecycle.note_launch() > 0 && kind.is_cache && lifecycle.has_had_faults() {
@@ -370,6 +358,44 @@ impl Launcher {
             is_calm: self.is_calm(lifecycle),
         };
         finish(&progress, kind, &program, node.joins, exit, timing, hint).await
+    }
+
+    fn write_files(&self, kind: &NodeKind, values: &Values, node: &NodeContext) -> io::Result<()> {
+        files::install(kind, values, node)?;
+        // A protocol lists the members only at the boot with which a node joins.
+        if node.net.resolves_by_dns() && self.protocol.is_none() {
+            files::refresh(kind, values, node)?;
+        }
+        Ok(())
+    }
+
+    /// Lets the run start the system file's commands on a node of the kind at this position. Each
+    /// execution gets the addresses and the members of its own time.
+    fn serve_commands(
+        self: Arc<Self>,
+        node: &NodeContext,
+        (kind, is_upgraded): (usize, bool),
+        placeholders: Placeholders,
+        runner: CommandRunner,
+    ) {
+        let cpus = node.cpus();
+        let invoke = Arc::new(move |wanted: &CommandSpec| {
+            let mut all = self.document.commands();
+            let found =
+                all.find(|(spec, _)| (spec.phase, &spec.name) == (wanted.phase, &wanted.name));
+            let (_, command) = found.expect("a plan has the commands of its system file");
+            let programs = &self.programs.as_ref().expect("the node has started")[kind];
+            let upgrade = programs.upgrade.as_ref().filter(|_| is_upgraded);
+            let version = upgrade.unwrap_or(&programs.first);
+            let (_, env) = self.kinds[kind].command(is_upgraded);
+            let values = placeholders.values(&self.kinds, wanted.member);
+            invocation(wanted.to_string(), command, (version, cpus), env, &values)
+        });
+        node.on_command(move |wanted| {
+            let (invoke, wanted, runner) = (invoke.clone(), wanted.clone(), runner.clone());
+            // The program's names are known only inside the node's process.
+            Box::pin(async move { invoke(&wanted)?.run(&runner).await })
+        });
     }
 
     /// Returns whether no fault has fired yet, or the service has had time to recover from all.
@@ -508,6 +534,20 @@ async fn abandon_boot(
     Ok(())
 }
 
+/// Prepares `command` for a node that runs `version`, with the plan's number of CPUs if it has one.
+fn invocation(
+    label: String,
+    command: &Command,
+    (version, cpus): (&Version, Option<u32>),
+    env: &[(String, Template)],
+    values: &Values,
+) -> Result<Invocation, CommandFailure> {
+    let launch = version.commands.get(&command.program());
+    let launch =
+        launch.ok_or_else(|| CommandFailure::new("needs the image of another role".to_string()))?;
+    Invocation::new(label, command, &launch.with_cpus(cpus), env, values)
+}
+
 /// Lets the run start these commands on the node.
 fn accept_commands(
     node: &NodeContext,
@@ -522,19 +562,6 @@ fn accept_commands(
         let runner = runner.clone();
         Box::pin(async move { command?.run(&runner).await })
     });
-}
-
-/// Writes the `files` of a host's program if the disk is new. The supervisor writes those of an image.
-fn install_files(kind: &NodeKind, values: &Values, disk: &SimDisk) -> io::Result<()> {
-    if kind.files.is_empty() || !disk.read_dir("")?.is_empty() {
-        return Ok(());
-    }
-    kind.files
-        .iter()
-        .try_for_each(|(path, file)| match path.strip_suffix('/') {
-            Some(dir) => disk.install_dir(dir),
-            None => disk.install_file(path, &file.expand(values)),
-        })
 }
 
 /// The time at which a program has exited.

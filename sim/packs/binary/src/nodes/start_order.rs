@@ -12,8 +12,7 @@ const POLL: Duration = Duration::from_millis(20);
 pub(crate) async fn await_dependencies(kind: &NodeKind, topology: &Topology, own: &Lifecycle) {
     for (role, awaited) in &kind.depends_on {
         let nodes = topology
-            .nodes
-            .iter()
+            .members()
             .filter(|it| it.role.as_ref() == Some(role));
         let nodes = Vec::from_iter(nodes.map(|it| own.of_node(it.id)));
         let (is_met, goal): (fn(&Lifecycle) -> bool, _) = match awaited.0 {

@@ -13,6 +13,7 @@ pub(super) enum Kind {
     FailingDevice,
     InjectedError,
     FullDisk,
+    Address,
     PowerLoss,
     Wipe,
     Partition,
@@ -28,6 +29,7 @@ impl Kind {
             Kind::FailingDevice => "failing device",
             Kind::InjectedError => "injected error",
             Kind::FullDisk => "full disk",
+            Kind::Address => "address change",
             Kind::PowerLoss => "power loss",
             Kind::Wipe => "wipe",
             Kind::Partition => "partition",
@@ -183,6 +185,10 @@ pub(super) fn actions(plan: &Plan, effect: &Effect) -> Option<Vec<Action>> {
         (change, [Party::Node(node)]) => match change {
             Change::Boot => Some(vec![action(None, ends, format!("start(\"{node}\")"))]),
             Change::Kill => one(Kind::Kill, format!("kill(\"{node}\")")),
+            Change::Address { ip } => one(
+                Kind::Address,
+                format!("change_address(\"{node}\", \"{ip}\")"),
+            ),
             Change::Wipe => one(Kind::Wipe, format!("wipe(\"{node}\")")),
             Change::Pause if ends => one(Kind::Pause, format!("resume(\"{node}\")")),
             Change::Pause => one(Kind::Pause, format!("pause(\"{node}\")")),

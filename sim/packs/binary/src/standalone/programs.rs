@@ -247,7 +247,10 @@ impl<'a> Programs<'a> {
         for program in all.values_mut() {
             program["env"][NODES_VARIABLE] = nodes_variable(&self.topology).into();
         }
-        for (spec, command) in document.commands() {
+        for (spec, command) in document
+            .commands()
+            .filter(|it| !it.0.phase.changes_members())
+        {
             for node in self.nodes_of(&spec) {
                 let program = self.node_command(self.topology.node(node), command)?;
                 all.insert(format!("{spec} on {node}"), program);

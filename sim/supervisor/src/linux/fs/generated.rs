@@ -7,10 +7,11 @@ use crate::{
         objects::{Interface, NAME_SERVER, interfaces},
         tracee::{Cpu, cpu_flags},
     },
+    names::Aliases,
     program::{DATA_DIR, Program},
 };
 use squall_collections::Collect;
-use squall_machine::{BACKLOG, Process};
+use squall_machine::{BACKLOG, Process, SimNet};
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
 /// The files in `/sys/fs/cgroup` of a container without limits.
@@ -105,17 +106,25 @@ fn cpu_topology(cpu: u32) -> [(String, String); 4] {
 }
 
 /// Returns the lines of `/etc/hosts` for the simulated hosts, and for the aliases of other addresses.
+/// If records may change, the file has only the host's own name and fixed addresses, as in a container.
 fn host_lines(process: &Process, program: &Program) -> String {
-    let lines = process.hosts().into_iter().map(|(name, ip)| {
-        let own = program.host_aliases.iter().filter(|(_, of)| *of == ip);
+    let net = SimNet::current();
+    let (mut hosts, mut aliases) = (process.hosts(), program.host_aliases.clone());
+    if net.resolves_by_dns() {
+        hosts.retain(|(name, _)| *name == process.host_name());
+    } else {
+        aliases = Aliases::of(program).resolve(&net.directory());
+    }
+    let lines = hosts.iter().cloned().map(|(name, ip)| {
+        let own = aliases.iter().filter(|(_, of)| *of == ip);
         let aliases: String = own.map(|(alias, _)| format!(" {alias}")).collect();
         match &program.container.host_name {
             Some(own) if name == process.host_name() => format!("{ip} {own} {name}{aliases}\n"),
             _ => format!("{ip} {name}{aliases}\n"),
         }
     });
-    let is_simulated = |ip| process.hosts().iter().any(|it| it.1 == ip);
-    let others = program.host_aliases.iter().filter(|it| !is_simulated(it.1));
+    let is_simulated = |ip| hosts.iter().any(|it| it.1 == ip);
+    let others = aliases.iter().filter(|it| !is_simulated(it.1));
     lines
         .chain(others.map(|(name, ip)| format!("{ip} {name}\n")))
         .collect()
@@ -148,7 +157,7 @@ pub(super) fn files(
         .host_name
         .clone()
         .unwrap_or_else(|| process.host_name());
-    let (host_id, boot) = (ip.to_bits(), process.host_boots());
+    let (host_id, boot) = (process.first_ip().to_bits(), process.host_boots());
     let mut files = BTreeMap::from([
         ("/etc/group", format!("root:x:0:\nsquall:x:{id}:\n")),
         ("/etc/hostname", format!("{name}\n")),
@@ -186,7 +195,7 @@ pub(super) fn files(
         ("/sys/devices/system/cpu/present", cpu_range.clone()),
         ("/sys/devices/system/cpu/possible", cpu_range.clone()),
     ]);
-    if !program.host_aliases.is_empty() {
+    if !program.host_aliases.is_empty() || !program.node_aliases.is_empty() {
         // Otherwise glibc returns only the first address of a name.
         files.insert("/etc/host.conf", "multi on\n".to_string());
     }

@@ -177,7 +177,7 @@ impl Kernel {
         let disk = SimDisk::current();
         disk.set_guarantees(program.disk).map_err(failed)?;
         disk.allocate_whole_blocks().map_err(failed)?;
-        let net = Network::new(&process, &program.host_aliases);
+        let net = Network::new(program);
         let outside = Outside::new(program, &process, net.ip());
         let mut entropy = streams.entropy(&process);
         let random = random_bytes(&mut entropy, 16).as_chunks().0[0];

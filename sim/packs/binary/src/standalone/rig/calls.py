@@ -75,12 +75,12 @@ class Call:
             self.kinds = {kind, "sync"} if is_synced else {kind}
 
     def kinds_of_message(self, inode: str) -> set[str]:
-        """Nodes have the addresses 10.0.0.N, and clients 10.0.1.N."""
+        """Clients have the addresses 10.0.1.N, the script 10.0.255.254, and nodes the others in 10.0.0.0/16."""
         for table in "tcp", "tcp6", "udp":
             for row in map(str.split, (self.process / "net" / table).read_text().splitlines()):
                 if row[9] == inode:
                     local, remote = (it.partition(":")[0][-8:] for it in row[1:3])
-                    is_sent = table == "udp" or (remote.endswith("00000A") and remote != local)
+                    is_sent = table == "udp" or (remote.endswith("000A") and not remote.endswith("FF000A") and remote != local)
                     return {"reply"} if remote.endswith("01000A") else {"send"} if is_sent else set()
         return set()
 

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from . import grpc, resp, s3, sql, web
-from .common import WORK, Json, NotSent
+from .common import ADDRESSES, WORK, Json, NotSent
 from .host import Host, Program
 from .node import Machine
 
@@ -62,6 +62,12 @@ class Client(Host):
             raise NotSent(f"cannot connect: {error}") from error
         return connection
 
+    def forget_programs(self) -> None:
+        """Ends the client programs that wait, so that the next one gets the current addresses."""
+        with self.lock:
+            while self.idle:
+                self.idle.pop().kill()
+
     def attempt(self, record: Record, node: Machine, timeout: float) -> bool:
         """Sends the operation once, and returns whether it succeeded."""
         try:
@@ -103,13 +109,13 @@ class Client(Host):
 
     def ask_program(self, op: Json, node: Machine, timeout: float) -> object:
         """Writes the operation as a line of JSON to the client program, and reads its outcome."""
-        program = self.programs["client"]
+        program, addresses = self.programs["client"], dict(ADDRESSES)
         with self.lock:
             process = self.idle.pop() if self.idle else None
         if process is None or process.poll() is not None:
             process, timeout = self.spawn(replace(program, env={"SQUALL_CLIENT": self.name, **program.env}), has_pipes=True, by_line=True), timeout + 2
         assert process.stdin and process.stdout
-        line = {**op["line"], "id": op["number"], "node": self.protocol["nodes"][node.name], "timeout_ms": int(timeout * 1000)}
+        line = {**op["line"], "id": op["number"], "node": {**self.protocol["nodes"][node.name], "host": node.ip}, "timeout_ms": int(timeout * 1000)}
         process.stdin.write(json.dumps(line).encode() + b"\n")
         process.stdin.flush()
         text, deadline = b"", time.monotonic() + timeout + 1
@@ -119,7 +125,10 @@ class Client(Host):
                 process.kill()
                 raise OSError("the client program gave no outcome")
             text += part
-        self.idle.append(process)
+        if addresses == ADDRESSES:
+            self.idle.append(process)
+        else:
+            process.kill()
         outcome = json.loads(text)
         if outcome["outcome"] != "ok":
             raise (NotSent if outcome["outcome"] == "fail" else OSError)(outcome.get("error"))

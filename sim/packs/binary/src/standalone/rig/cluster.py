@@ -28,8 +28,7 @@ class Cluster:
         self.data, self.logs, self.began = data, logs, time.monotonic()
         self.nodes = {it.name: Machine(it, logs, intercepted) for it in nodes}
         self.clients = {name: Client(name, number, logs, data["protocol"], programs) for number, name in enumerate(data["clients"], 1)}
-        rows = [f"{it.ip} {it.name} {' '.join(it.node.aliases)}\n" for it in self.nodes.values()]
-        (WORK / "hosts").write_text("".join(["127.0.0.1 localhost\n::1 localhost\n", *rows, *(f"{it.ip} {it.name}\n" for it in self.clients.values())]))
+        self.write_hosts()
         self.programs = programs
         self.unsent = deque[Json](data["operations"])
         self.pending: list[tuple[float, threading.Thread]] = []
@@ -44,6 +43,11 @@ class Cluster:
         # The faults that did not fire, and the awaited events that did not happen.
         self.missed: list[str] = []
         self.unseen: list[str] = []
+
+    def write_hosts(self) -> None:
+        """Writes the file that all programs have as /etc/hosts."""
+        rows = [f"{it.ip} {it.name} {' '.join(it.node.aliases)}\n" for it in self.nodes.values()]
+        (WORK / "hosts").write_text("".join(["127.0.0.1 localhost\n::1 localhost\n", *rows, *(f"{it.ip} {it.name}\n" for it in self.clients.values())]))
 
     def log(self, text: str) -> None:
         with (self.logs / "steps.log").open("a") as log:

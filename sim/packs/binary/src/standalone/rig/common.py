@@ -14,6 +14,8 @@ from urllib.parse import quote
 # A tmpfs that exists only in the mount namespace of one run.
 WORK = Path("/run/rig")
 Json = dict[str, Any]
+# The current address of each node that has changed it, by its first one. Each run has a process of its own.
+ADDRESSES: dict[str, str] = {}
 
 
 class NotReached(Exception):
@@ -53,6 +55,11 @@ def with_secrets(text: str) -> str:
         return {None: value, "url": quote(value, safe=""), "base64": b64encode(value.encode()).decode()}[marker[2]]
 
     return re.sub(r"<secret:(\w+)(?::(url|base64))?>", encoded, text)
+
+
+def with_addresses(text: str) -> str:
+    """Replaces the first address of each node by its current one."""
+    return re.sub(r"(?<![\d.])10\.0\.0\.\d+", lambda it: ADDRESSES.get(it[0], it[0]), text)
 
 
 def short(value: object, limit: int = 40) -> str:

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Callable, Sequence, TypeVar
 
-from .common import WORK, NotReached, call, until, with_secrets
+from .common import WORK, NotReached, call, until, with_addresses, with_secrets
 from .launch import LIBC, check
 
 T = TypeVar("T")
@@ -115,6 +115,12 @@ class Host:
         (self.unreachable.discard if is_reachable else self.unreachable.add)(peer)
         self.inside(lambda: call("ip", "neighbour", "replace", peer.ip, "dev", "eth0", "lladdr", peer.hardware_address(not is_reachable)))
 
+    def renew_routes(self) -> None:
+        """Applies the partitions to the current addresses of the peers."""
+        self.inside(lambda: call("ip", "neighbour", "flush", "dev", "eth0", "nud", "all"))
+        for peer in list(self.unreachable):
+            self.route(peer, False)
+
     def reaches(self, peer: Host) -> bool:
         """Sends a datagram, and returns whether it arrives."""
         with self.inside(lambda: socket.socket(type=socket.SOCK_DGRAM)) as sender, peer.inside(lambda: socket.socket(type=socket.SOCK_DGRAM)) as receiver:
@@ -134,12 +140,12 @@ class Host:
         if not int(os.environ.get("SUDO_UID", 0)):
             # Root's own files may be private.
             user += ["--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search"]
-        env = {**ENV, **{name: with_secrets(value) for name, value in program.env.items()}}
+        env = {**ENV, **{name: with_secrets(with_addresses(value)) for name, value in program.env.items()}}
         # The program's libraries may not suit setpriv, so the loader's variables are set after it.
         loader = [f"{name}={env.pop(name)}" for name in list(env) if name.startswith("LD_")]
         unbuffer = ["/usr/bin/stdbuf", "-oL"] * by_line
         launch = {
-            "command": [*user, *["/usr/bin/env"] * bool(loader), *loader, *unbuffer, executable, *map(with_secrets, program.args)],
+            "command": [*user, *["/usr/bin/env"] * bool(loader), *loader, *unbuffer, executable, *map(with_secrets, map(with_addresses, program.args))],
             "env": env,
             "readable": [("/etc/hosts", str(WORK / "hosts")), *mounts],
             "writable": [("/data", str(self.data)), *self.temporary.items()],

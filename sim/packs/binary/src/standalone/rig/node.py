@@ -13,11 +13,15 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from . import calls
-from .common import NotReached, with_secrets
+from .common import ADDRESSES, NotReached, with_addresses, with_secrets
 from .disk import Disk
 from .host import USER, Host, Program
 
 ESCAPE = re.compile(r"\x1b(\[[0-?]*[ -/]*[@-~]|\][^\a\x1b\n]*(\a|\x1b\\)|[ -/]*[0-~])")
+
+
+def contents(text: str) -> bytes:
+    return with_secrets(with_addresses(text)).encode("latin-1")
 
 
 @dataclass
@@ -48,7 +52,9 @@ class Machine(Host):
 
     def __init__(self, node: Node, logs: Path, intercepted: list[int]) -> None:
         super().__init__(node.name, f"10.0.0.{node.name[1:]}", logs)
-        self.node, self.intercepted = node, intercepted
+        self.node, self.intercepted, self.first_ip = node, intercepted, self.ip
+        # The contents with which each of the node's `files` was last written.
+        self.written: dict[str, bytes] = {}
         self.rules: list[calls.Rule] = [self.note_message]
         self.process: subprocess.Popen[bytes] | None = None
         self.starts, self.started_at, self.log_offset = 0, 0.0, 0
@@ -64,13 +70,30 @@ class Machine(Host):
         for name, text in self.node.files.items():
             (self.data / os.path.dirname(name)).mkdir(parents=True, exist_ok=True)
             if not name.endswith("/"):
-                (self.data / name).write_bytes(with_secrets(text).encode("latin-1"))
+                self.written[name] = contents(text)
+                (self.data / name).write_bytes(self.written[name])
                 (self.data / name).chmod(0o755 if text.startswith("#!") else 0o644)
         for path in self.data, *self.data.rglob("*"):
             os.chown(path, *USER)
 
+    def refresh_files(self) -> None:
+        """Writes the current addresses to those of the `files` that the program has not changed."""
+        for name, earlier in self.written.items():
+            path, self.written[name] = self.data / name, contents(self.node.files[name])
+            if self.written[name] != earlier and path.is_file() and path.read_bytes() == earlier:
+                with path.open("wb") as file:
+                    file.write(self.written[name])
+                    file.flush()
+                    os.fsync(file.fileno())
+
+    def change_address(self, ip: str) -> None:
+        self.unplug()
+        self.ip = ADDRESSES[self.first_ip] = ip
+        self.plug()
+
     def start(self) -> None:
         self.kill_all()
+        self.refresh_files()
         if not self.is_prepared:
             if self.node.prepare and not self.succeeds(self.node.prepare):
                 raise NotReached(f"the preparation of {self.name} failed: {self.last_line()}")

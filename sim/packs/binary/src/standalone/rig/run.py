@@ -78,6 +78,20 @@ class Run(Cluster):
             self.nodes[name].disk.discard()
             self.nodes[name].new_disk()
 
+    def change_address(self, name: str, ip: str) -> None:
+        """Gives a node that is down another address. 10.0.0.N is the first one of the node that plays nN."""
+        if self.begins("address change", name):
+            node, (subnet, _, number) = self.nodes[name], ip.rpartition(".")
+            # Nodes with different addresses cannot swap their parts.
+            node.faults.append(ip)
+            node.kill()
+            node.change_address(self.nodes[f"n{number}"].first_ip if subnet == "10.0.0" else ip)
+            self.write_hosts()
+            for host in *self.nodes.values(), *self.clients.values():
+                host.renew_routes()
+            for client in self.clients.values():
+                client.forget_programs()
+
     def pause(self, name: str) -> None:
         if self.begins("pause", name):
             self.prove(self.nodes[name].signal(signal.SIGSTOP), "pause", name)

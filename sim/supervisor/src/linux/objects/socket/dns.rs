@@ -1,9 +1,14 @@
 //! The name server that `/etc/resolv.conf` names. It speaks DNS (RFC 1035) over UDP.
 
-use squall_machine::host_ipv6;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use crate::{names::Aliases, program::Program};
+use squall_effect::DnsError;
+use squall_machine::{HostRecord, SimNet, host_ipv6};
+use std::{
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
+    time::Duration,
+};
 
-/// The name server's address. No host has it, so faults never affect the server.
+/// The name server's address. No host has it, so faults of links never affect the server.
 pub(crate) const NAME_SERVER: SocketAddr =
     SocketAddr::new(IpAddr::V4(Ipv4Addr::new(10, 0, 53, 53)), 53);
 
@@ -26,14 +31,60 @@ const RECURSION_DESIRED: u16 = 0x0100;
 
 /// The response codes.
 const FORMAT_ERROR: u16 = 1;
+const SERVER_FAILURE: u16 = 2;
 const NAME_ERROR: u16 = 3;
 
 /// The time for which a response may be cached, in seconds.
 const TTL: u32 = 600;
 
+/// Like [`TTL`], if the records may change. This is the default of Kubernetes' CoreDNS plugin.
+const SHORT_TTL: u32 = 5;
+
+/// The source of the responses to one host's queries.
+pub(super) enum Resolver {
+    /// The records never change, and `/etc/hosts` has them too.
+    Fixed(NameServer),
+    /// Each query gets the machine's current records, and meets its host's faults.
+    Current(SimNet, Aliases),
+}
+
+impl Resolver {
+    pub(super) fn new(net: SimNet, program: &Program) -> Resolver {
+        let aliases = Aliases::of(program);
+        if net.resolves_by_dns() {
+            Resolver::Current(net, aliases)
+        } else {
+            Resolver::Fixed(NameServer::of(&net.directory(), &aliases))
+        }
+    }
+
+    /// Returns the response to a message and the time until it arrives, unless there is none.
+    pub(super) fn respond(&self, query: &[u8]) -> Option<(Vec<u8>, Duration)> {
+        let (net, aliases) = match self {
+            Resolver::Fixed(server) => return Some((server.respond(query)?, Duration::ZERO)),
+            Resolver::Current(net, aliases) => (net, aliases),
+        };
+        let view = net.begin_dns_query();
+        let mut server = NameServer::of(&view.records, aliases);
+        // Programs would prefer the IPv6 addresses, which `/etc/hosts` omits in other runs.
+        (server.records).retain(|(name, kind, _)| *kind != AAAA || name == "localhost");
+        server.ttl = SHORT_TTL;
+        server.failure = match view.error {
+            None => None,
+            Some(DnsError::ServerFailure) => Some(SERVER_FAILURE),
+            Some(DnsError::NoSuchName) => Some(NAME_ERROR),
+            Some(DnsError::Timeout) => return None,
+        };
+        Some((server.respond(query)?, view.delay))
+    }
+}
+
 pub(super) struct NameServer {
     /// The name, type and data of each record.
     records: Vec<(String, u16, Vec<u8>)>,
+    ttl: u32,
+    /// The response code for every question, if a fault sets one.
+    failure: Option<u16>,
 }
 
 /// Returns the name under which the PTR record of `ip` is found.
@@ -70,9 +121,14 @@ fn encode(fields: &[u16]) -> Vec<u8> {
 }
 
 impl NameServer {
+    fn of(directory: &[HostRecord], aliases: &Aliases) -> NameServer {
+        let hosts = directory.iter().map(|host| (host.name.clone(), host.ip));
+        NameServer::new(hosts.collect(), &aliases.resolve(directory))
+    }
+
     /// Creates a server for `localhost` and for `hosts`, whose names have one label. Reverse lookups
     /// do not return `aliases`.
-    pub(super) fn new(hosts: Vec<(String, IpAddr)>, aliases: &[(String, IpAddr)]) -> NameServer {
+    fn new(hosts: Vec<(String, IpAddr)>, aliases: &[(String, IpAddr)]) -> NameServer {
         let mut records = Vec::new();
         let mut add = |name: &str, v4: Ipv4Addr, v6: Ipv6Addr| {
             let target = [&[name.len() as u8], name.as_bytes(), &[0]].concat();
@@ -98,11 +154,15 @@ impl NameServer {
                 }
             }
         }
-        NameServer { records }
+        NameServer {
+            records,
+            ttl: TTL,
+            failure: None,
+        }
     }
 
     /// Returns the response to a message, or `None` if it is not a query.
-    pub(super) fn respond(&self, query: &[u8]) -> Option<Vec<u8>> {
+    fn respond(&self, query: &[u8]) -> Option<Vec<u8>> {
         let [id_high, id_low, flags @ 0..0x80, ..] = *query.first_chunk::<HEADER_LEN>()? else {
             return None;
         };
@@ -114,6 +174,9 @@ impl NameServer {
         let Some((name, kind, question)) = parse_question(query) else {
             return Some(header(FORMAT_ERROR, 0, 0));
         };
+        if let Some(code) = self.failure {
+            return Some([&header(code, 1, 0), question].concat());
+        }
         let mut records = self
             .records
             .iter()
@@ -126,7 +189,7 @@ impl NameServer {
         for (.., data) in answers {
             // The answer's name points to the question's. Its class is 1, for the Internet.
             response.extend(encode(&[0xc000 | HEADER_LEN as u16, kind, 1]));
-            response.extend(TTL.to_be_bytes());
+            response.extend(self.ttl.to_be_bytes());
             response.extend((data.len() as u16).to_be_bytes());
             response.extend(data);
         }

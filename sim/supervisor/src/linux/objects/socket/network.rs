@@ -2,7 +2,7 @@
 
 use super::{
     address::{Address, Family},
-    dns::{NAME_SERVER, NameServer},
+    dns::{NAME_SERVER, Resolver},
     interfaces::interfaces,
     netlink::NetlinkSocket,
     tcp::TcpSocket,
@@ -14,10 +14,11 @@ use super::{
 };
 use crate::linux::credentials::Sender;
 use crate::linux::objects::events::Edges;
+use crate::program::{ForwardedPort, Program};
 use nix::errno::Errno;
-use squall_machine::{Process, SimNet, TcpInfo};
+use squall_machine::{SimNet, TcpInfo};
 use std::{
-    net::{IpAddr, Ipv4Addr, SocketAddr},
+    net::{IpAddr, Ipv4Addr},
     sync::{Arc, Mutex},
 };
 
@@ -26,7 +27,7 @@ pub(crate) struct Network {
     net: SimNet,
     tcp_ports: Arc<TcpPorts>,
     unix: SharedTable,
-    name_server: Arc<NameServer>,
+    name_server: Arc<Resolver>,
     /// The ids of the files whose [`PassedFile`] has been dropped.
     dropped_files: Arc<Mutex<Vec<u64>>>,
     last_netlink_id: u32,
@@ -39,20 +40,20 @@ impl Network {
         matches!(address, Address::Ip(to) if *to == NAME_SERVER || !is_own(to.ip().to_canonical()))
     }
 
-    /// Creates the network stack of `process`, which must be the current one.
-    pub(crate) fn new(process: &Process, aliases: &[(String, IpAddr)]) -> Network {
+    /// Creates the network stack of the current process, which runs `program`.
+    pub(crate) fn new(program: &Program) -> Network {
         Network {
             net: SimNet::current(),
             tcp_ports: Arc::new(TcpPorts::new(SimNet::current(), &[])),
             unix: SharedTable::default(),
-            name_server: Arc::new(NameServer::new(process.hosts(), aliases)),
+            name_server: Arc::new(Resolver::new(SimNet::current(), program)),
             dropped_files: Arc::default(),
             last_netlink_id: 0,
         }
     }
 
     /// Makes these TCP ports of localhost lead to other hosts. No socket may exist yet.
-    pub(crate) fn forward_ports(&mut self, ports: &[(u16, SocketAddr)]) {
+    pub(crate) fn forward_ports(&mut self, ports: &[ForwardedPort]) {
         self.tcp_ports = Arc::new(TcpPorts::new(self.net.clone(), ports));
     }
 

@@ -2,6 +2,7 @@
 
 use super::options::Options;
 use crate::linux::objects::{errors::errno_of, events::Edges};
+use crate::program::ForwardedPort;
 use nix::errno::Errno;
 use squall_env::Listener;
 use squall_machine::{Binding, SimListener, SimNet, TcpInfo};
@@ -37,11 +38,11 @@ pub(super) struct TcpPorts {
     pub(super) net: SimNet,
     entries: Mutex<Vec<Entry>>,
     /// The ports of localhost that lead to other hosts.
-    forwarded: Vec<(u16, SocketAddr)>,
+    forwarded: Vec<ForwardedPort>,
 }
 
 impl TcpPorts {
-    pub(super) fn new(net: SimNet, forwarded: &[(u16, SocketAddr)]) -> TcpPorts {
+    pub(super) fn new(net: SimNet, forwarded: &[ForwardedPort]) -> TcpPorts {
         TcpPorts {
             net,
             entries: Mutex::default(),
@@ -52,12 +53,9 @@ impl TcpPorts {
     /// Returns the address on another host to which `address` leads, if it is a forwarded port.
     pub(super) fn forward(&self, address: SocketAddr) -> Option<SocketAddr> {
         let is_localhost = address.ip().is_loopback() || address.ip().is_unspecified();
-        Some(
-            self.forwarded
-                .iter()
-                .find(|it| is_localhost && it.0 == address.port())?
-                .1,
-        )
+        let mut all = self.forwarded.iter();
+        let port = all.find(|it| is_localhost && it.local == address.port())?;
+        port.destination(&self.net.directory())
     }
 
     fn entries(&self) -> MutexGuard<'_, Vec<Entry>> {

@@ -2,7 +2,7 @@
 
 use super::{
     address::{Address, Family},
-    dns::{NameServer, is_name_server},
+    dns::{Resolver, is_name_server},
     exchanges::Exchanges,
     options::Options,
     transport::{Header, Incoming, Outgoing, Transport},
@@ -32,7 +32,7 @@ const IPV6_UNFRAGMENTED_MAX: usize = 1_452;
 pub(super) struct UdpSocket {
     family: Family,
     net: SimNet,
-    name_server: Arc<NameServer>,
+    name_server: Arc<Resolver>,
     bound: Option<SimUdpSocket>,
     is_read_shut_down: bool,
     is_write_shut_down: bool,
@@ -45,7 +45,7 @@ impl UdpSocket {
     pub(super) fn new(
         family: Family,
         net: SimNet,
-        name_server: Arc<NameServer>,
+        name_server: Arc<Resolver>,
         edges: Edges,
     ) -> UdpSocket {
         UdpSocket {
@@ -272,8 +272,8 @@ impl Transport for UdpSocket {
             sent.map_err(|it| self.exchanges.on_error(errno_of(it)))?;
             self.exchanges
                 .on_datagram(Some(to.ip()).filter(|it| !self.net.is_local(*it)));
-        } else if let Some(response) = self.name_server.respond(bytes) {
-            socket.inject(to, response);
+        } else if let Some((response, delay)) = self.name_server.respond(bytes) {
+            socket.inject_after(delay, to, response);
         }
         // As on Linux, the release of the send buffer is an event.
         self.edges.add_for_writers();

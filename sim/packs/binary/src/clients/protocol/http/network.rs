@@ -6,6 +6,7 @@ use squall_env::{
     real::{RealNet, TokioEnv},
     timeout_at,
 };
+use squall_machine::ProcessId;
 use squall_run::{SimEnv, SimNet};
 use std::{
     io,
@@ -72,10 +73,10 @@ impl Network {
         })
     }
 
-    /// Returns the number of the server's boot, if that is known.
-    pub(in crate::clients::protocol) fn incarnation_at(&self, ip: IpAddr) -> Option<u32> {
+    /// Returns the server's process, if that is known.
+    pub(in crate::clients::protocol) fn process_at(&self, ip: IpAddr) -> Option<ProcessId> {
         match self {
-            Network::Simulated(net, _) => net.incarnation_at(ip),
+            Network::Simulated(net, _) => net.process_at(ip),
             Network::Real(_) => None,
         }
     }
@@ -84,13 +85,12 @@ impl Network {
     pub(in crate::clients::protocol) fn has_died(
         &self,
         ip: IpAddr,
-        incarnation: Option<u32>,
+        process: Option<ProcessId>,
     ) -> bool {
         let Network::Simulated(net, _) = self else {
             return false;
         };
-        net.incarnation_at(ip) != incarnation
-            && incarnation.is_none_or(|it| !net.has_drained(ip, it))
+        net.process_at(ip) != process && process.is_none_or(|it| !net.has_drained(it))
     }
 
     /// Returns the address that a redirect names, if it is a node's.

@@ -34,7 +34,7 @@ impl Pool {
             Some(connection) => connection,
             None => Connection::new(net.connect(address, deadline).await.map_err(Retryable)?),
         };
-        let (bytes, server) = (request.encode(address), net.incarnation_at(address.ip()));
+        let (bytes, server) = (request.encode(address), net.process_at(address.ip()));
         let exchange = connection.exchange(&bytes, request.method == "HEAD");
         let response = match net.until(deadline, exchange).await {
             // Without framing, the close after a server's death looks like the end of the body.

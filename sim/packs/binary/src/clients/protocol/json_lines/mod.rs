@@ -40,7 +40,7 @@ const EXITS_MAX: u32 = 5;
 
 /// Returns the value of `SQUALL_NODES`.
 pub(crate) fn nodes_variable(topology: &Topology) -> String {
-    Json::from_iter(topology.nodes.iter().map(messages::node)).to_string()
+    Json::from_iter(topology.members().map(messages::node)).to_string()
 }
 
 pub(super) struct ProgramClient {

@@ -1,0 +1,1 @@
+//! Tests of new addresses, `membership` commands and DNS faults.
