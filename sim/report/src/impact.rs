@@ -81,6 +81,8 @@ fn kind_of(change: &EffectChange) -> Option<ImpactKind> {
         C::Admin { .. }
         | C::Clock { .. }
         | C::Failpoint { .. }
+        | C::Address { .. }
+        | C::Dns { .. }
         | C::Disk { .. }
         | C::Damage { .. } => ImpactKind::Other,
         C::Join | C::Leave | C::Said { .. } => ImpactKind::Other,
