@@ -86,6 +86,12 @@ install_package_managers() {
   [ "$(node --print 'parseInt(process.versions.node) >= 26')" = true ] || skip "this needs Node.js 26 or newer, with npm"
 }
 
+# Puts the programs of Debian's PostgreSQL on PATH.
+use_postgresql() {
+  local dir
+  for dir in /usr/lib/postgresql/*/bin; do PATH=$dir:$PATH; done
+}
+
 # install_conda PACKAGE VERSION: installs a package from conda-forge into $tools/PACKAGE-VERSION, unless it is there.
 install_conda() {
   local prefix=$tools/$1-$2

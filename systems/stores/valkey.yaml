@@ -18,4 +18,5 @@ setup:
   - { run: [sh, -c, "valkey-cli --cluster create {peers} --cluster-replicas 1 --cluster-yes"] }
   - { on: all, until: [sh, -c, "valkey-cli cluster info | grep -q state:ok && ! valkey-cli info replication | grep -q link_status:down"] }
 failover: 5s
+tolerates: 1
 protocol: redis

@@ -4,7 +4,7 @@
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../../lib.sh"
 
-install_debian postgresql python3-psycopg2
+install_debian postgresql
 fetch_etcd
 unpack_debian trixie "$tools/trixie" libc6 libgcc-s1
 unshare --mount true || skip "cannot create a mount namespace"
@@ -54,6 +54,7 @@ restart 3 >"$work/etcd.yaml"
 check_export etcd "$work/etcd.yaml" --system systems/etcd.yaml --node-binary "$tools/etcd34/usr/bin/etcd"
 
 PATH=/usr/bin:$PATH
+use_postgresql
 check_export postgresql systems/postgresql/scenarios/lost-write.yaml --system systems/postgresql/system.yaml
 
 mkdir "$work/python" && cd "$work/python"

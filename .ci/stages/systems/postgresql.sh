@@ -3,7 +3,8 @@
 # shellcheck source=.ci/binary-examples.sh
 source "$(dirname "$0")/../../binary-examples.sh"
 
-install_debian postgresql python3-psycopg2
+install_debian postgresql
+use_postgresql
 enter_examples
 cd systems
 

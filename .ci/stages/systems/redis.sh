@@ -3,7 +3,7 @@
 # shellcheck source=.ci/binary-examples.sh
 source "$(dirname "$0")/../../binary-examples.sh"
 
-install_debian redis-server python3-redis
+install_debian redis-server
 enter_examples
 
 squall sweep systems/redis/scenarios/stable-primary.yaml --system systems/redis/system.yaml --count 4

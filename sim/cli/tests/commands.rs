@@ -113,6 +113,8 @@ mod standalone;
 mod step_assertions;
 mod steps;
 mod stored;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod stores;
 mod support;
 mod sweep;
 mod symptoms;

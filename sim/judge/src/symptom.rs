@@ -92,6 +92,7 @@ impl Symptom {
             ("durable", "lost-write") | ("mutual-exclusion", "lost-holder-write") => {
                 SymptomKind::LostWrite
             }
+            ("read-after-write", "stale-read") => SymptomKind::StaleOrLost,
             ("known-values", "failed-write") => SymptomKind::FailedWrite,
             ("known-values", "unknown-value") => SymptomKind::UnwrittenValue,
             // The witness has the write and each read that returned its value. A count that is too

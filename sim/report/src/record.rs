@@ -129,6 +129,7 @@ const CHECKER_PRIORITY: &[&str] = &[
     "raft",
     "replicas-equal",
     "linearizable",
+    "read-after-write",
     "durable",
     "no-panic",
     "liveness",

@@ -478,6 +478,9 @@ fn a_correct_service_passes_every_workload_despite_unknown_outcomes() {
         "queue: { value_size: 0B..100B }",
         "set: {}",
         "counter: {}",
+        "register: { consistency: read-after-write, mix: { read: 2, write: 1, delete: 1 } }",
+        "set: { consistency: read-after-write }",
+        "counter: { consistency: read-after-write }",
         "queue: { mix: { enqueue: 2, dequeue: 1 } }",
         "queue: { delivery: unordered }",
         "queue: { delivery: at-least-once }",
@@ -497,6 +500,8 @@ fn stale_reads_violate_only_the_strong_guarantees() {
     for name in ["register", "set", "counter"] {
         let strong = format!("{name}: {{}}");
         assert_violates(&strong, Fault::StaleReads, "linearizable", "no-order");
+        let fresh = format!("{name}: {{ consistency: read-after-write }}");
+        assert_violates(&fresh, Fault::StaleReads, "read-after-write", "stale-read");
         let weak = format!("{name}: {{ consistency: eventual, settle: 40s }}");
         assert_valid(&weak, Fault::StaleReads);
     }
@@ -596,6 +601,11 @@ fn a_replica_that_differs_and_then_fails_does_not_pass() {
 #[test]
 fn an_unacknowledged_element_may_disappear_from_a_set() {
     assert_valid("set: { consistency: eventual }", Fault::RolledBackAdds);
+    assert_valid(
+        "set: { consistency: read-after-write }",
+        Fault::RolledBackAdds,
+    );
+    assert_violates("set: {}", Fault::RolledBackAdds, "linearizable", "no-order");
 }
 
 #[test]

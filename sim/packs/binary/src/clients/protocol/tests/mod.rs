@@ -53,6 +53,29 @@ fn errors_in_the_client_sections_have_a_location() {
             http(REGISTER) + "extensions: [hello]",
             "`extensions` has no effect",
         ),
+        ("protocol: { http: {} }".to_string(), "takes no options"),
+        ("protocol: postgres".to_string(), "`postgresql`"),
+        (
+            "protocol: { redis: { user: a } }".to_string(),
+            "needs a `password`",
+        ),
+        (
+            "protocol: { s3: { access_key: a } }".to_string(),
+            "needs a `secret_key`",
+        ),
+        (
+            "protocol: { s3: { buckte: a } }".to_string(),
+            "did you mean `bucket`",
+        ),
+        (
+            "protocol: { mysql: { user: '{ip}' } }".to_string(),
+            "no placeholder `{ip}`",
+        ),
+        (
+            "params: { i: [serializable, dirty] }\nprotocol: { mysql: { isolation: '{param.i}' } }"
+                .to_string(),
+            "`dirty` is not a level of SQL",
+        ),
         (program(""), "at least one workload"),
         (
             program("workloads: [set: [add]]"),
@@ -136,6 +159,22 @@ fn scenarios_can_use_only_what_the_client_supports() {
             registers,
             "register: { mix: { cas: 1 } }",
             "its `mix` has `cas`",
+        ),
+        ("protocol: redis", "list-append: { max_steps: 9 }", ""),
+        (
+            "protocol: s3",
+            "register: { consistency: linearizable, mix: { cas: 1 } }",
+            "",
+        ),
+        (
+            "protocol: s3",
+            "list-append: { max_steps: 2 }",
+            "S3 has no transactions",
+        ),
+        (
+            "protocol: { s3: { conditional_writes: false } }",
+            "lock: {}",
+            "needs `conditional_writes`",
         ),
         (keyless, "counter: {}", ""),
         (keyless, "counter: { rotate_after: 9 }", "no `rotate_after`"),
@@ -230,6 +269,52 @@ fn a_client_with_transactions_gets_several_steps_unless_the_scenario_limits_them
             "a plan must keep its meaning"
         );
     }
+}
+
+#[test]
+fn a_store_is_checked_for_what_its_protocol_promises() {
+    let sql = |name: &str, level: &str| format!("{{ {name}: {{ isolation: {level} }} }}");
+    for (protocol, workload, expected) in [
+        (
+            "postgresql".to_string(),
+            "list-append",
+            "isolation: serializable",
+        ),
+        (
+            sql("postgresql", "repeatable read"),
+            "list-append",
+            "isolation: snapshot-isolation",
+        ),
+        (
+            sql("mysql", "REPEATABLE-READ"),
+            "list-append",
+            "isolation: read-committed",
+        ),
+        (
+            "s3".to_string(),
+            "register",
+            "consistency: read-after-write",
+        ),
+        ("s3".to_string(), "set", "consistency: read-after-write"),
+    ] {
+        let file = system_file("".as_ref(), &format!("protocol: {protocol}")).unwrap();
+        let pack = BinaryPack::new(file, &Overrides::default());
+        for workloads in ["all".to_string(), format!("[{workload}: {{}}]")] {
+            let parsed = scenario(&pack, &format!("duration: 5s\nworkloads: {workloads}")).unwrap();
+            let plan = squall_scenario::plan(&parsed, 0).to_yaml_text();
+            assert!(plan.contains(expected), "{protocol}: {plan}");
+        }
+    }
+}
+
+#[test]
+fn the_password_of_a_store_is_a_secret() {
+    let keys = "protocol: { s3: { access_key: my-name, secret_key: open-sesame } }";
+    let file = system_file("".as_ref(), keys).unwrap();
+    assert_eq!(
+        Vec::from_iter(file.secrets().map(|it| &*it.1)),
+        ["open-sesame"]
+    );
 }
 
 #[test]

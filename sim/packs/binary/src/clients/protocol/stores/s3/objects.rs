@@ -122,3 +122,34 @@ pub(super) fn apply(request: &Request, text: &str) -> Option<(Option<String>, Js
         _ => (new, result),
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn an_object_changes_only_if_the_condition_holds() {
+        let transfer = |amount| json!({ "workload": "bank", "op": "transfer", "from": 2, "to": 1, "amount": amount });
+        let lock = |op| json!({ "workload": "lock", "op": op, "owner": "a" });
+        let dequeue = json!({ "workload": "queue", "op": "dequeue" });
+        for (mut request, text, new, result) in [
+            (transfer(30), "2,30,", Some("1,130,2,0,"), json!(true)),
+            (transfer(31), "2,30,", None, json!(false)),
+            (lock("acquire"), "", Some("a,"), json!(true)),
+            (lock("acquire"), "b,", None, json!(false)),
+            (lock("release"), "b,", None, json!(null)),
+            (lock("release"), "a,", Some(""), json!(null)),
+            (dequeue.clone(), "a%2Cb,c,", Some("c,"), json!("a,b")),
+            (dequeue, "", None, json!(null)),
+        ] {
+            request["key"] = "k".into();
+            let request: Request = serde_json::from_value(request).unwrap();
+            assert_eq!(
+                apply(&request, text),
+                Some((new.map(String::from), result)),
+                "{request}"
+            );
+        }
+    }
+}
