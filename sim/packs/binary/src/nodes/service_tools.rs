@@ -40,15 +40,11 @@ impl ServiceTools {
         is_needed.then_some(ServiceTools { mount, dirs })
     }
 
-    /// Returns the host's `PATH`, with the tools first unless it already has them.
+    /// Returns the host's `PATH`, followed by the tools.
     pub(crate) fn search_path(&self) -> OsString {
-        let given = host::variable("PATH").unwrap_or_default();
-        let mut dirs = Vec::from_iter(std::env::split_paths(&given));
-        let is_own = |it: &PathBuf| host::canonicalize(it).is_ok_and(|it| it == self.dirs.1);
-        if !dirs.iter().any(is_own) {
-            dirs.insert(0, self.dirs.1.clone());
-        }
-        std::env::join_paths(dirs).unwrap_or(given)
+        let mut all = host::variable("PATH").unwrap_or_default();
+        all.extend([":".as_ref(), self.dirs.1.as_os_str()]);
+        all
     }
 
     /// Shows the tools to `command` where the service sees them, and puts them on its `PATH`.

@@ -74,6 +74,7 @@ impl<'a> StoreRequests<'a> {
                     begin,
                     body,
                     create,
+                    ..
                 } = Statements::of(request, (*dialect, &database), options.level(&self.values));
                 json!({ "begin": begin, "body": body, "create": create })
             }

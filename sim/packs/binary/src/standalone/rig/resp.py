@@ -40,9 +40,12 @@ def call(stream: BufferedRWPair, *words: str) -> Any:
 
 
 def optional_call(stream: BufferedRWPair, *words: str) -> Any:
+    """Returns None if the server does not know or need the command."""
     try:
         return call(stream, *words)
-    except ErrorReply:
+    except ErrorReply as error:
+        if not str(error).startswith("ERR"):
+            raise
         return None
 
 
@@ -53,7 +56,10 @@ def referral(stream: BufferedRWPair, login: list[str], request: Json) -> list[An
     role = optional_call(stream, "ROLE") or [""]
     if role[0] == "sentinel":
         return list(call(stream, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", role[1][0]))
-    return role[1:3] if role[0] == "slave" and not request["suits_replica"] else []
+    if role[0] == "slave" and request["suits_replica"]:
+        optional_call(stream, "READONLY")
+        return []
+    return role[1:3] if role[0] == "slave" else []
 
 
 def perform(connect: Callable[..., socket.socket], settings: Json, request: Json) -> object:

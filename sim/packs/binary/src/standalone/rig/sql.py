@@ -64,13 +64,15 @@ class Session:
     def perform(self, request: Json) -> object:
         try:
             self.log_in()
-            if not request["suits_replica"] and self.query(self.settings["read_only"])[0] not in ([b"off"], [b"0"]):
+            if not request["suits_replica"] and b"".join(self.query(self.settings["read_only"])[0]).lower() not in (b"off", b"0"):
                 raise OSError("the server is read-only")
             try:
                 return self.run(request)
             except ServerError as error:
                 if error.code not in self.settings["missing"]:
                     raise
+            if request["suits_replica"]:
+                return None
             self.is_committing = False
             for statement in ["rollback", *request["create"]]:
                 self.query(statement)
@@ -169,6 +171,7 @@ class Mysql(Session):
             if packet[0] == 0xFE:
                 plugin, _, nonce = packet[1:].partition(b"\0")
                 self.send(self.scramble(plugin, nonce))
+        self.query("set autocommit = 1")
 
     def query(self, statement: str) -> Rows:
         self.number, cells, count, ends = 0, list[bytes](), 0, 0

@@ -147,35 +147,29 @@ fn text(value: &Json) -> String {
         .map_or_else(|| value.to_string(), String::from)
 }
 
-struct Connection {
-    stream: Stream,
-    /// True once the server has been found to be a primary.
-    is_primary: bool,
-}
-
-impl Connection {
-    /// Returns the host and the port of the primary, unless this server may serve `request` itself.
-    async fn referral(&mut self, request: &Request) -> Result<Option<String>, String> {
-        if self.is_primary {
+/// Returns the host and the port of the primary, unless this server may serve `request` itself.
+/// A failover can change a server's role without closing its connections.
+async fn referral(stream: &mut Stream, request: &Request) -> Result<Option<String>, String> {
+    let role = match call(stream, &["ROLE"]).await? {
+        // A compatible server without replication may lack this command.
+        Err(error) if error.starts_with("ERR") => return Ok(None),
+        reply => reply?,
+    };
+    let primary = match role[0].as_str() {
+        Some("slave") if suits_a_replica(request) => {
+            // Only a replica in a cluster needs this command, and accepts it.
+            _ = call(stream, &["READONLY"]).await?;
             return Ok(None);
         }
-        // A compatible server without replication may lack this command.
-        let role = call(&mut self.stream, &["ROLE"]).await?.unwrap_or_default();
-        let primary = match role[0].as_str() {
-            Some("slave") if suits_a_replica(request) => return Ok(None),
-            Some("slave") => [&role[1], &role[2]].map(text),
-            Some("sentinel") => {
-                let query = ["SENTINEL", "GET-MASTER-ADDR-BY-NAME", &text(&role[1][0])];
-                let found = call(&mut self.stream, &query).await??;
-                [&found[0], &found[1]].map(text)
-            }
-            role => {
-                self.is_primary = role.is_some();
-                return Ok(None);
-            }
-        };
-        Ok(Some(primary.join(":")))
-    }
+        Some("slave") => [&role[1], &role[2]].map(text),
+        Some("sentinel") => {
+            let query = ["SENTINEL", "GET-MASTER-ADDR-BY-NAME", &text(&role[1][0])];
+            let found = call(stream, &query).await??;
+            [&found[0], &found[1]].map(text)
+        }
+        _ => return Ok(None),
+    };
+    Ok(Some(primary.join(":")))
 }
 
 /// The result of contacting one server.
@@ -187,7 +181,7 @@ enum Visit {
 
 pub(super) struct RedisClient {
     login: Vec<String>,
-    idle: BTreeMap<SocketAddr, Connection>,
+    idle: BTreeMap<SocketAddr, Stream>,
 }
 
 impl RedisClient {
@@ -207,9 +201,9 @@ impl RedisClient {
         net: &Network,
         address: SocketAddr,
         deadline: LocalInstant,
-    ) -> Result<Connection, String> {
+    ) -> Result<Stream, String> {
         if let Some(mut idle) = self.idle.remove(&address)
-            && idle.stream.resume(deadline).await
+            && idle.resume(deadline).await
         {
             return Ok(idle);
         }
@@ -224,10 +218,7 @@ impl RedisClient {
                 }
             }
         }
-        Ok(Connection {
-            stream,
-            is_primary: false,
-        })
+        Ok(stream)
     }
 
     async fn visit(
@@ -238,21 +229,19 @@ impl RedisClient {
     ) -> Result<Visit, AttemptError<String>> {
         let command = command(request);
         let describe = |error: String| format!("{} on {address}: {error}", command[0]);
-        let mut connection = (self.connect(net, address, deadline).await).map_err(Retryable)?;
-        let referral = connection.referral(request).await;
+        let mut stream = (self.connect(net, address, deadline).await).map_err(Retryable)?;
+        let referral = referral(&mut stream, request).await;
         if let Some(primary) = referral.map_err(|it| Retryable(describe(it)))? {
-            self.idle.insert(address, connection);
+            self.idle.insert(address, stream);
             return Ok(Visit::Referred(primary, false));
         }
         if is_asking {
-            let reply = call(&mut connection.stream, &["ASKING"]).await;
+            let reply = call(&mut stream, &["ASKING"]).await;
             reply.flatten().map_err(|it| Retryable(describe(it)))?;
         }
-        let reply = call(&mut connection.stream, &command).await;
+        let reply = call(&mut stream, &command).await;
         let reply = reply.map_err(|it| Unknown(describe(it)))?;
-        // The server may have become a replica.
-        connection.is_primary &= !reply.as_ref().is_err_and(|it| !it.starts_with("MOVED"));
-        self.idle.insert(address, connection);
+        self.idle.insert(address, stream);
         let error = match reply {
             Ok(value) => return Ok(Visit::Served(value)),
             Err(error) => error,

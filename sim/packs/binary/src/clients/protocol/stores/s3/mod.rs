@@ -256,23 +256,24 @@ impl Attempt<'_> {
         let Some(name) = &self.client.condition_test else {
             return Ok(());
         };
-        let mut request = self.client.bucket.object("PUT", name, Some(""));
-        request.headers.push(("If-None-Match".into(), "*".into()));
-        for _ in 0..2 {
+        let plain = self.client.bucket.object("PUT", name, Some(""));
+        self.send(&plain).await?.success()?;
+        for (header, value) in [("If-None-Match", "*"), ("If-Match", "\"0\"")] {
+            let mut request = plain.clone();
+            request.headers.push((header.into(), value.into()));
             let reply = self.send(&request).await?;
             match &*reply.code {
-                "PreconditionFailed" => {
-                    self.client.condition_test = None;
-                    return Ok(());
-                }
-                "NotImplemented" => break,
-                _ => reply.success()?,
-            };
+                "PreconditionFailed" => continue,
+                "NotImplemented" => {}
+                _ => _ = reply.success()?,
+            }
+            return Err(Permanent(format!(
+                "{} does not obey `{header}`: write `conditional_writes: false` in `protocol`",
+                self.address
+            )));
         }
-        Err(Permanent(format!(
-            "{} does not obey `If-None-Match`: write `conditional_writes: false` in `protocol`",
-            self.address
-        )))
+        self.client.condition_test = None;
+        Ok(())
     }
 
     async fn update(&mut self, request: &Request) -> Attempted {

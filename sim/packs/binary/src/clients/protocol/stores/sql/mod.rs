@@ -91,6 +91,10 @@ impl Connection {
         }
         self.is_committing = false;
         self.query("rollback").await?;
+        // A replica has yet to receive the table, and must not create its own.
+        if !self.is_primary {
+            return Ok(Some(Vec::new()));
+        }
         for sql in &statements.create {
             self.query(sql).await?;
         }
@@ -153,10 +157,11 @@ impl SqlClient {
     ) -> Attempted {
         let (rules, describe) = (rules(self.dialect), |it| format!("{address}: {it}"));
         let mut connection = (self.connect(net, address, deadline).await).map_err(Retryable)?;
+        connection.is_primary &= !rules.demotes_silently;
         if !connection.is_primary && !suits_a_replica(request) {
             let rows = connection.query(rules.read_only).await;
-            let cells = rows.map_err(|it| Retryable(describe(it)))?.cells;
-            connection.is_primary = cells == ["off"] || cells == ["0"];
+            let state = rows.map_err(|it| Retryable(describe(it)))?.cells.concat();
+            connection.is_primary = state == "0" || state.eq_ignore_ascii_case("off");
             if !connection.is_primary {
                 self.idle.insert(address, connection);
                 return Err(Retryable(format!("{address} is read-only")));
@@ -172,11 +177,14 @@ impl SqlClient {
             }
             Err(error) => error,
         };
-        let is_unknown = connection.is_committing && !error.is_among(rules.failures);
+        let mut is_unknown = connection.is_committing && !error.is_among(rules.failures);
         if matches!(error, Error::Server(..)) && connection.query("rollback").await.is_ok() {
-            // The server may have become a replica.
-            connection.is_primary = false;
-            self.idle.insert(address, connection);
+            let is_doubtful = is_unknown && error.is_among(rules.conflicts);
+            if !is_doubtful || connection.query(&statements.probe).await.is_ok() {
+                // The server may have become a replica.
+                (is_unknown, connection.is_primary) = (is_unknown && !is_doubtful, false);
+                self.idle.insert(address, connection);
+            }
         }
         Err(if is_unknown { Unknown } else { Retryable }(describe(
             error,

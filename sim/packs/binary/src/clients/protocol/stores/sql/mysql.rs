@@ -20,13 +20,16 @@ use mysql_common::{
 /// The codes are those of the server error references of MySQL and MariaDB.
 pub(super) const RULES: Rules = Rules {
     read_only: "select @@read_only",
+    // `read_only` does not bind an administrator.
+    demotes_silently: true,
     missing: &["1049", "1146"],
     // A changed row, a node that is not ready, a duplicate key, an invalid or forbidden statement, a
-    // lock's timeout, a deadlock or failed certification, and a read-only server. 1180, an error
-    // during the commit, leaves its outcome open.
+    // lock's timeout, and a read-only server. 1180, an error during the commit, leaves its outcome open.
     failures: &[
-        "1020", "1047", "1062", "1064", "1142", "1205", "1213", "1290", "1792", "1836",
+        "1020", "1047", "1062", "1064", "1142", "1205", "1290", "1792", "1836",
     ],
+    // A deadlock or a failed certification. Galera also reports it if it loses track of a commit.
+    conflicts: &["1213"],
 };
 
 /// With the last flag, an update counts the rows that it matches instead of those that it changes.
@@ -156,7 +159,7 @@ pub(super) async fn log_in(stream: &mut Stream, login: &Login) -> Result<(), Err
     loop {
         let packet = exchange.receive().await?;
         let response = match &packet[..] {
-            [OK, ..] => return Ok(()),
+            [OK, ..] => return query(stream, "set autocommit = 1").await.map(drop),
             [END, ..] => {
                 let switch: AuthSwitchRequest<'_> =
                     ParseBuf(&packet).parse(()).map_err(malformed)?;

@@ -17,6 +17,8 @@ use pgwire::messages::{
 /// The codes are those of the manual's appendix "PostgreSQL Error Codes".
 pub(super) const RULES: Rules = Rules {
     read_only: "show transaction_read_only",
+    demotes_silently: false,
+    conflicts: &[],
     missing: &["42P01"],
     // A violated constraint, a read-only server, a serialization failure, a deadlock, an invalid
     // statement, and an unavailable lock. A full disk or a shutdown can strike after the commit.

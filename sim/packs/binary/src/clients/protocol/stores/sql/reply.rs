@@ -75,8 +75,12 @@ impl fmt::Display for Error {
 pub(crate) struct Rules {
     /// The query that returns `off` or `0` on a server that accepts writes.
     pub(crate) read_only: &'static str,
+    /// True if a server can become read-only without closing a connection or rejecting its writes.
+    pub(crate) demotes_silently: bool,
     /// The errors for a missing table.
     pub(crate) missing: &'static [&'static str],
     /// The errors after which a commit has had no effect.
     pub(crate) failures: &'static [&'static str],
+    /// Further such errors, unless the server has just lost its cluster.
+    pub(crate) conflicts: &'static [&'static str],
 }

@@ -17,6 +17,8 @@ pub(crate) struct Statements {
     pub(crate) body: Vec<String>,
     /// The statements to run first if the table is missing.
     pub(crate) create: Vec<String>,
+    /// A query that succeeds if the server can serve the table.
+    pub(super) probe: String,
 }
 
 /// The table of one workload. Each has the key `k` and the value `v`, and some have a row for each `id`.
@@ -99,9 +101,12 @@ impl Statements {
             name,
         };
         let body = body(request, &table);
-        let level = level
-            .unwrap_or(SqlLevel::for_guarantee(request.guarantee))
-            .name();
+        let level = match level.unwrap_or(SqlLevel::for_guarantee(request.guarantee)) {
+            // No guarantee of a bank allows a read to see half of a transfer.
+            SqlLevel::ReadUncommitted if request.workload == "bank" => SqlLevel::ReadCommitted,
+            level => level,
+        }
+        .name();
         let begin = match (dialect, request.workload) {
             (Dialect::Postgresql, "list-append" | "bank") => {
                 vec![format!("begin isolation level {level}")]
@@ -117,6 +122,7 @@ impl Statements {
         let create_table = table.create(matches!(request.workload, "counter" | "bank"));
         let create = create_database.into_iter().chain([create_table]).collect();
         Statements {
+            probe: table.select("k", ""),
             begin,
             body,
             create,
