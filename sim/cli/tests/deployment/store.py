@@ -3,7 +3,10 @@
 
 With the argument `cached`, they resolve that name only once.
 """
-import os, socket, sys, threading
+import os
+import socket
+import sys
+import threading
 
 lock, primary = threading.Lock(), None
 

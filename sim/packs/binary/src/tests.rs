@@ -1,5 +1,6 @@
 //! Tests of system files, and of the scenarios that they accept.
 
+mod deployment;
 mod roles;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod unseen;

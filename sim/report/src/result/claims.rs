@@ -99,8 +99,7 @@ pub(crate) const WARNINGS: [(&str, &str); 2] = [
 ];
 
 /// The reason for a fault of links or disks that has obstructed nothing.
-pub const UNNOTICED: &str =
-    "nothing used the links and disks that were affected. Check the target and the time";
+pub const UNNOTICED: &str = "nothing used the links, disks or DNS responses that were affected. Check the target and the time";
 
 /// The most names that the description of a gap lists.
 const NAMES_MAX: usize = 5;
