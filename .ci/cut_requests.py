@@ -26,7 +26,7 @@ WRITES: dict[str, tuple[str, Json]] = {
     "counter": ("counter", {"op": "increment"}),
     "bank": ("bank", {"op": "transfer", "from": 1, "to": 2, "amount": 93}),
 }
-MESSAGES_MAX, SECONDS_PER_CUT = 7, 8
+MESSAGES_MAX, SECONDS_PER_CUT = 8, 8
 
 
 def scenario(guarantee: str, workloads: list[str]) -> Json:

@@ -40,7 +40,7 @@ fn every_command_finds_the_services_tools_where_the_service_sees_them() {
 #[test]
 fn init_writes_the_protocol_and_the_port_that_the_program_uses() {
     let dir = tempfile::tempdir().unwrap();
-    let server = "#!/usr/bin/perl\nuse IO::Socket::INET;\n\
+    let server = "#!/usr/bin/perl\nuse IO::Socket::INET;\nmkdir '/tmp/db';\n\
         my $server = IO::Socket::INET->new(LocalPort => 7000, Listen => 5);\n\
         while (my $client = $server->accept) { /^PING/ and print $client qq(+PONG\\r\\n) while <$client> }\n";
     write_program(&dir.path().join("server"), server);
@@ -49,7 +49,7 @@ fn init_writes_the_protocol_and_the_port_that_the_program_uses() {
         (
             "a",
             "./server",
-            "speaks `redis` on port 7000",
+            "speaks `redis` on port 7000.\nNote: the program writes \"/tmp/db\"",
             ["protocol: redis", "client: 7000"],
         ),
         (

@@ -3,4 +3,4 @@ name: stores-calm
 about: Every workload that the protocol supports, without faults.
 system: generic
 workloads: all
-duration: 1s
+duration: 2s

@@ -70,7 +70,7 @@ fn each_commit_has_its_own_cache_and_a_tag_has_none() {
     let site = Site::new(Program::Installed);
     site.write("scenarios/quick.yaml", &quick("quick", ""));
     let key = |rev: &str| {
-        let line = "night init --scheduler gitlab --force --git https://example.org/squall --rev";
+        let line = "night init --scheduler gitlab --mode pr --force --git https://example.org/squall --rev";
         let output = site.squall(&Vec::from_iter(line.split(' ').chain([rev])));
         expect_exit(&output, 0);
         let jobs = gitlab::jobs(&site);

@@ -105,7 +105,7 @@ pub fn create_for_binary(
     } else if !service.has_python_client {
         format!(
             "Squall sends GET and PUT requests for /kv/KEY to port {}. Edit `http` in system.yaml \
-             to match your service. For another protocol, `--client python` writes client.py instead",
+             to match your service. For another protocol, see `--client` in `squall init --help`",
             service.port
         )
     } else {

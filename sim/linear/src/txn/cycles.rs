@@ -291,6 +291,10 @@ fn describe(
             Kind::Ww | Kind::Wr | Kind::Rw => {
                 let (key, before, after) = parts(why);
                 match (edge, txns.workload) {
+                    (Kind::Ww, Workload::ListAppend) if !versions.is_read(why.after) => format!(
+                        "it appended {before} to key {key}, and no read shows {after}, which call \
+                         {b} therefore appended later or lost"
+                    ),
                     (Kind::Ww, _) => {
                         format!("it {wrote} {before} to key {key} before call {b} {wrote} {after}")
                     }

@@ -45,6 +45,15 @@ pub(super) struct Versions {
 }
 
 impl Versions {
+    /// Returns whether a transaction has read `version`, or one that is known to follow it.
+    pub(super) fn is_read(&self, version: u32) -> bool {
+        let mut is_read = vec![false; self.next.len()];
+        (self.reads.iter()).for_each(|it| is_read[it.version as usize] = true);
+        let next = |it: &u32| Some(self.next[*it as usize]).filter(|it| *it != NONE);
+        let mut chain = std::iter::successors(Some(version), next).take(is_read.len());
+        chain.any(|it| is_read[it as usize])
+    }
+
     /// Collects the writes of all transactions. Fails if a value is written to the same key twice,
     /// or if nil is written, because a read could then not identify its write.
     pub(super) fn new<'h>(txns: &Txns<'h>) -> Result<(Versions, WriteIndex<'h>), UnsupportedCall> {

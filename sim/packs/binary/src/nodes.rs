@@ -124,7 +124,7 @@ impl BinaryNodes {
         BinaryNodes {
             commands,
             launcher: Arc::new(Launcher {
-                survey: file.survey.filter(|it| it.allows_any_port),
+                survey: file.survey,
                 document: file.document,
                 kinds,
                 protocol,

@@ -32,7 +32,7 @@ use crate::{
 };
 use squall_env::{Env, Net, timeout_at};
 use squall_history::{ExitDetails, Identity, IncidentKind, NodeId, error_incident};
-use squall_machine::{Process, TcpState};
+use squall_machine::Process;
 use squall_run::{
     BoxFuture, CommandFailure, Lifecycle, NodeContext, SimEnv,
     protocol::{Member, Ports, Protocol, Readiness},
@@ -40,7 +40,6 @@ use squall_run::{
 use squall_scenario::CommandSpec;
 use squall_supervisor::{CommandRunner, Exit, Program, RunOptions, UnavailableCalls, secrets_of};
 use std::{
-    collections::BTreeSet,
     io,
     net::SocketAddr,
     sync::{Arc, Mutex, atomic::Ordering::Relaxed},
@@ -74,7 +73,7 @@ pub(crate) struct Launcher {
     pub(crate) protocol: Option<&'static dyn Protocol>,
     /// The programs of each of `kinds`, or else the reason why they cannot run.
     pub(crate) programs: Result<Vec<RolePrograms>, String>,
-    /// The survey for which a node that serves clients is ready at any port.
+    /// The survey that examines each node that serves clients before it is ready.
     pub(crate) survey: Option<Survey>,
 }
 
@@ -430,7 +429,7 @@ impl Launcher {
             _ if !kind.listens || !has_port => Box::pin(SimEnv::sleep(SETTLING_TIME)),
             Some(protocol) => protocol.until_serving(node, ports),
             None if let Some(survey) = self.survey.clone().filter(|_| kind.serves_clients) => {
-                until_listening_anywhere(node, survey)
+                survey.examine(node, ports.client)
             }
             None => until_listening(node, ports.client),
         }
@@ -444,24 +443,6 @@ fn until_listening(node: &NodeContext, port: u16) -> BoxFuture<'static, ()> {
         while Net::connect(&net, SocketAddr::new(ip, port)).await.is_err() {
             SimEnv::sleep(CONNECT_INTERVAL).await;
         }
-    })
-}
-
-/// Like [`until_listening`], for any port. Those that the node has opened soon after go to `survey`.
-fn until_listening_anywhere(node: &NodeContext, survey: Survey) -> BoxFuture<'static, ()> {
-    let net = node.net.clone();
-    let ports = move || {
-        let sockets = net.tcp_sockets(None).into_iter();
-        let public =
-            sockets.filter(|it| it.state == TcpState::Listen && !it.local.ip().is_loopback());
-        Vec::from_iter(BTreeSet::from_iter(public.map(|it| it.local.port())))
-    };
-    Box::pin(async move {
-        while ports().is_empty() {
-            SimEnv::sleep(CONNECT_INTERVAL).await;
-        }
-        SimEnv::sleep(3 * SETTLING_TIME).await;
-        survey.set_listening(ports());
     })
 }
 

@@ -51,6 +51,12 @@ pub(super) fn protocol_of(
             println!("Note: the program's protocol is unknown, because it did not start: {reason}");
         }
     }
+    if let Some(path) = survey.temporary_file() {
+        println!(
+            "Note: the program writes {path:?}, which a power loss removes. If that is its data, \
+             give it {{data_dir}} instead in system.yaml."
+        );
+    }
     survey.result()
 }
 

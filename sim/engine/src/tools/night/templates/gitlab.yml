@@ -32,7 +32,8 @@ squall-@MODE@-build:
   script:
     - |
       @CACHED_BUILD@
-%if CACHE_DIR
+%if WARMS_CACHE
+  # Only merge requests use this cache, because they can write to it.
   cache:
 %if PINNED
     key: @CACHE_KEY@

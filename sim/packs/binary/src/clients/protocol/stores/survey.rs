@@ -27,7 +27,9 @@ const OPENINGS: [&[u8]; 4] = [
 
 /// Returns the protocol in which `response` follows the opening with this index.
 fn recognize(opening: usize, response: &[u8]) -> Option<ProtocolName> {
-    let has = |text: &str| memchr::memmem::find(&response.to_ascii_lowercase(), text.as_bytes());
+    let has = |text: &str| {
+        memchr::memmem::find(&response.to_ascii_lowercase(), text.as_bytes()).is_some()
+    };
     Some(match (opening, response) {
         // The first packet has version 10 of the handshake, or an error.
         (0, [_, _, 0, 0, 10 | 0xff, ..]) => ProtocolName::Mysql,
@@ -46,15 +48,12 @@ fn recognize(opening: usize, response: &[u8]) -> Option<ProtocolName> {
             ],
         ) => ProtocolName::Redis,
         (3, _) if response.starts_with(b"HTTP/1.") => {
-            let signs = [
-                "\nx-amz-request-id:",
-                "<listallmybucketsresult",
-                "<code>accessdenied<",
-            ];
-            signs
-                .into_iter()
-                .find_map(has)
-                .map_or(ProtocolName::Http, |_| ProtocolName::S3)
+            let has_error = has("<error>") && has("<code>");
+            if has_error || has("\nx-amz-request-id:") || has("<listallmybucketsresult") {
+                ProtocolName::S3
+            } else {
+                ProtocolName::Http
+            }
         }
         _ => return None,
     })
@@ -113,7 +112,7 @@ mod tests {
             (2, b"HTTP/1.1 400 Bad Request\r\n\r\n", ""),
             (
                 3,
-                b"HTTP/1.1 403 Forbidden\r\n\r\n<Error><Code>AccessDenied</Code>",
+                b"HTTP/1.1 400 Bad Request\r\n\r\n<Error>\n<Code>UnsupportedAlgorithm</Code>",
                 "s3",
             ),
             (3, b"HTTP/1.0 404 Not Found\r\n\r\n", "http"),

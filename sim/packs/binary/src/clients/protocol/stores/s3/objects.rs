@@ -85,6 +85,7 @@ pub(super) fn member(name: &str) -> String {
 /// and the result. `None` means that the text is invalid.
 pub(super) fn apply(request: &Request, text: &str) -> Option<(Option<String>, Json)> {
     let (Request { value, owner, .. }, returns) = (request, request.operation().returns);
+    let is_free = text.is_empty() || text.starts_with(',');
     let (new, result) = match request.op {
         "read" => (None, to_result(returns, items(text).collect())),
         "cas" => (
@@ -100,8 +101,12 @@ pub(super) fn apply(request: &Request, text: &str) -> Option<(Option<String>, Js
             text.split_once(',').map(|it| it.1.into()),
             items(text).next().into(),
         ),
-        "acquire" => (text.is_empty().then(|| item(owner)), Json::Null),
-        "release" => ((text == item(owner)).then(String::new), Json::Null),
+        "acquire" => (is_free.then(|| item(owner)), Json::Null),
+        // A new text makes the owner's `acquire` fail if that is still on its way.
+        "release" => (
+            (is_free || text == item(owner)).then(|| format!(",{}", item(owner))),
+            Json::Null,
+        ),
         "transfer" => {
             let numbers = items(text).map(|it| it.parse().ok());
             let numbers: Vec<i64> = numbers.collect::<Option<_>>()?;
@@ -139,7 +144,9 @@ mod tests {
             (lock("acquire"), "", Some("a,"), json!(true)),
             (lock("acquire"), "b,", None, json!(false)),
             (lock("release"), "b,", None, json!(null)),
-            (lock("release"), "a,", Some(""), json!(null)),
+            (lock("release"), "a,", Some(",a,"), json!(null)),
+            (lock("release"), ",b,", Some(",a,"), json!(null)),
+            (lock("acquire"), ",b,", Some("a,"), json!(true)),
             (dequeue.clone(), "a%2Cb,c,", Some("c,"), json!("a,b")),
             (dequeue, "", None, json!(null)),
         ] {
