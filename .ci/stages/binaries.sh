@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Unmodified etcd runs under faults, repeats exactly elsewhere, and shows one of its bugs.
+# Unmodified etcd runs under faults, repeats exactly elsewhere, and shows one of its bugs. The clients for Redis and PostgreSQL report the right outcomes.
 # shellcheck source=.ci/binary-examples.sh
 source "$(dirname "$0")/../binary-examples.sh"
 
@@ -28,6 +28,12 @@ cc -o "$work/container" "$root/.ci/container.c"
 "$work/container" squall doctor
 expect_exit 0 "$work/container" squall replay "$work/saved" "${etcd[@]}" --verbose
 expect_output "$digest"
+
+echo "The built-in clients classify requests that are cut before and after their effect"
+install_debian postgresql redis-server
+use_postgresql
+"$root/.ci/cut_requests.py" systems/postgresql/system.yaml linearizable register bank
+"$root/.ci/cut_requests.py" systems/redis/system.yaml linearizable register
 
 echo "A saved run starts nothing by itself"
 expect_exit 2 squall replay "$work/saved"

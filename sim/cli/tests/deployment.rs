@@ -118,7 +118,8 @@ fn a_dns_fault_that_changes_no_response_is_untested() {
     let project = shell(
         "args: [-c, 'while sleep 1; do getent hosts n1; done']\nchecks: { ok: { run: ['true'] } }",
     );
-    let fault = "faults: [{ at: 500ms, dns: { stale: { target: n2, for: 2s } } }]";
+    let fault = "faults: [{ at: 500ms, dns: { stale: { target: n2, for: 2s } } },
+  { at: 600ms, restart: { target: n3, address: new } }]";
     project.scenario(3, &[IDLE, fault]);
     project.expect(RUN, UNKNOWN, &["`dns-stale` was not tested"]);
 }
@@ -152,6 +153,7 @@ fn a_change_that_cannot_be_made_is_untested() {
     ));
     for (faults, reason) in [
         ("{ id: x, at: 1s, grow: {} }", "no such flag"),
+        ("{ id: x, at: 1s, replace: { target: n1 } }", "no such flag"),
         (
             "{ id: x, at: 1s, shrink: { target: n3 } }",
             "it had no effect",

@@ -109,6 +109,8 @@ pub enum EffectResult {
     Refused,
     /// The request was accepted, but the change did not happen in time.
     TimedOut,
+    /// The run has given up on the change. Its fault is then untested, whatever else that has done.
+    Abandoned,
 }
 
 /// The way in which a power loss treats writes that have not been synced.
@@ -284,10 +286,10 @@ impl Effect {
     /// Returns whether this effect is known to have changed nothing so far: it had no target, was
     /// skipped or rejected, or its failpoint has not been hit.
     pub fn had_no_effect(&self) -> bool {
-        use EffectResult::{Armed, NoTarget, NotHit, Refused, Spared, TimedOut};
+        use EffectResult::{Abandoned, Armed, NoTarget, NotHit, Refused, Spared, TimedOut};
         matches!(
             self.result,
-            Armed | NotHit | NoTarget | Spared | Refused | TimedOut
+            Armed | NotHit | NoTarget | Spared | Refused | TimedOut | Abandoned
         )
     }
 
@@ -383,6 +385,7 @@ impl fmt::Display for Effect {
                 f.write_str(ask)?;
                 match (self.result, response) {
                     (EffectResult::Applied, _) => f.write_str(": done")?,
+                    (EffectResult::Abandoned, _) => f.write_str(": given up")?,
                     (EffectResult::TimedOut, _) => f.write_str(": timed out")?,
                     (EffectResult::Refused, Some(response)) => write!(f, ": rejected: {response}")?,
                     (_, Some(response)) => write!(f, " ({response})")?,

@@ -104,6 +104,7 @@ struct StatsBuilder {
     leaderless_since: Option<SimTime>,
     leaderless: Duration,
     healed: Option<SimTime>,
+    abandoned: BTreeSet<FaultRef>,
     /// For each client, the time of its last success and its longest gap between successes.
     client_gaps: BTreeMap<ClientId, (SimTime, Duration)>,
 }
@@ -119,6 +120,14 @@ impl StatsBuilder {
         self.now = now;
         match &entry.what {
             EntryKind::Event { event, .. } => *self.stats.events.entry(*event).or_default() += 1,
+            EntryKind::Effect(effect)
+                if effect.result == crate::EffectResult::Abandoned
+                    || self.abandoned.contains(&effect.fault) =>
+            {
+                self.abandoned.insert(effect.fault.clone());
+                self.stats.faults.remove(&effect.fault);
+                self.stats.missed.insert(effect.fault.clone());
+            }
             // A new node changes nothing unless the cluster adds it, which is an effect of its own.
             EntryKind::Effect(effect)
                 if effect.change == crate::EffectChange::Join && effect.took_effect() => {}

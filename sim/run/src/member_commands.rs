@@ -89,13 +89,7 @@ impl MemberCommands {
         };
         if let Some(obstacle) = obstacle {
             let ask = Admin::RemoveMember { node }.to_string();
-            return self.record(
-                fault,
-                None,
-                ask,
-                EffectResult::NoTarget,
-                Some(obstacle.into()),
-            );
+            return self.give_up(fault, ask, Some(obstacle.into()));
         }
         self.membership.set_leaving(node, true);
         self.set_standing(node, Standing::Leaving);
@@ -147,13 +141,15 @@ impl MemberCommands {
             None => "add a member".to_string(),
         };
         let reason = "the faults ended before an earlier change was complete".to_string();
-        self.record(
-            &request.fault,
-            None,
-            ask,
-            EffectResult::NoTarget,
-            Some(reason),
-        );
+        self.give_up(&request.fault, ask, Some(reason));
+    }
+
+    /// Records that a change will not be made. `obstacle` is the reason why no command has run.
+    fn give_up(&self, fault: &FaultRef, ask: String, obstacle: Option<String>) {
+        if obstacle.is_some() {
+            self.record(fault, None, ask.clone(), EffectResult::NoTarget, obstacle);
+        }
+        self.record(fault, None, ask, EffectResult::Abandoned, None);
     }
 
     async fn add(&self, fault: &FaultRef) {
@@ -222,6 +218,9 @@ impl MemberCommands {
             let needs_all = matches!(command.on, Placement::All | Placement::Role(_));
             if let Some(&node) = done.last().filter(|_| !needs_all || candidates.is_empty()) {
                 record(Some(node), EffectResult::Applied, None);
+                self.membership
+                    .last_change
+                    .store(self.context.now().0, Relaxed);
                 return Some(node);
             }
             if self.context.now() >= self.deadline() {
@@ -249,14 +248,16 @@ impl MemberCommands {
             self.context.sleep(pause).await;
             (pause, failures) = (PAUSE_MAX.min(pause * 2), failures + 1);
         }
-        if failures == 0 {
-            let reason = if self.is_due(member, command) {
-                "no node in `on` was ready".to_string()
-            } else {
-                format!("{member} did not reach the state in `when`")
-            };
-            record(None, EffectResult::NoTarget, Some(reason));
-        }
+        let obstacle = if self.is_due(member, command) {
+            "no node in `on` was ready".to_string()
+        } else {
+            format!("{member} did not reach the state in `when`")
+        };
+        self.give_up(
+            fault,
+            request.to_string(),
+            (failures == 0).then_some(obstacle),
+        );
         None
     }
 

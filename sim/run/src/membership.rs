@@ -22,7 +22,7 @@ use std::{
     net::SocketAddr,
     sync::{
         Arc, Mutex, MutexGuard,
-        atomic::{AtomicU32, Ordering},
+        atomic::{AtomicU32, AtomicU64, Ordering},
     },
     time::Duration,
 };
@@ -65,6 +65,8 @@ pub(crate) struct Membership {
     pub(crate) commands: Arc<()>,
     /// A token of which each change by `membership` commands holds a clone, until it is complete.
     pub(crate) changes: Arc<()>,
+    /// The time at which the last such command has succeeded, in nanoseconds.
+    pub(crate) last_change: AtomicU64,
 }
 
 impl Membership {
@@ -101,6 +103,7 @@ impl Membership {
             restarts: Arc::default(),
             commands: Arc::default(),
             changes: Arc::default(),
+            last_change: AtomicU64::new(0),
         }
     }
 

@@ -27,9 +27,22 @@ impl Aliases {
 
     /// Returns each name with each address that it has according to `directory`.
     pub(crate) fn resolve(&self, directory: &[HostRecord]) -> Vec<(String, IpAddr)> {
-        let of_nodes = self.of_nodes.iter();
-        let of_nodes = of_nodes
-            .filter_map(|(name, node)| Some((name.clone(), member_address(directory, *node)?)));
+        let of_nodes = self.of_nodes.iter().filter_map(|(name, node)| {
+            // A node needs its own names before it is a member.
+            let is_shared = self
+                .of_nodes
+                .iter()
+                .any(|it| it.0 == *name && it.1 != *node);
+            let own = || {
+                Some(
+                    directory
+                        .get(node.0 as usize - 1)
+                        .filter(|_| !is_shared)?
+                        .ip,
+                )
+            };
+            Some((name.clone(), member_address(directory, *node).or_else(own)?))
+        });
         self.fixed.iter().cloned().chain(of_nodes).collect()
     }
 }

@@ -62,6 +62,13 @@ impl Membership {
         add.chain(remove.map(|it| (CommandPhase::RemoveMember, "remove".to_string(), it)))
     }
 
+    /// Returns whether a node must be running in order to be removed.
+    pub fn removes_itself(&self) -> bool {
+        self.remove
+            .as_ref()
+            .is_some_and(PlacedCommand::is_on_member)
+    }
+
     /// Returns whether the commands change the role with this name, or the nodes of a file without roles.
     pub(super) fn changes(&self, role: Option<&str>) -> bool {
         self.role.as_ref().is_none_or(|own| Some(&*own.0) == role)

@@ -16,6 +16,8 @@ use std::time::Duration;
 pub struct DnsView {
     /// The records to respond with, in the order of the hosts. They may be stale.
     pub records: Vec<HostRecord>,
+    /// True if they are. See [`SimNet::meet_stale_dns`].
+    pub is_stale: bool,
     /// The way in which the query fails, if it does.
     pub error: Option<DnsError>,
     /// The time until the response arrives.
@@ -93,24 +95,28 @@ impl SimNet {
         let (_, mut state) = self.process.machine().lock();
         let mut view = DnsView {
             records: state.net.records(),
+            is_stale: false,
             error: None,
             delay: Duration::ZERO,
         };
         let faults = &mut state.net.host_faults[self.process.host];
-        let stale = faults.stale_records().filter(|it| **it != view.records);
-        let is_stale = stale.is_some();
-        if let Some(records) = stale {
-            view.records = records.to_vec();
+        if let Some(records) = faults.stale_records() {
+            (view.records, view.is_stale) = (records.to_vec(), true);
         }
         for change in faults.dns_changes() {
             match change {
                 DnsChange::Slow(by) => view.delay += by,
                 DnsChange::Fail(error) => view.error = Some(error),
-                DnsChange::Stale if !is_stale => continue,
-                DnsChange::Stale => {}
+                DnsChange::Stale => continue,
             }
             faults.meet(HostFault::Dns(change));
         }
         view
+    }
+
+    /// Notes that stale records have changed the response to a query of this host.
+    pub fn meet_stale_dns(&self) {
+        let (_, mut state) = self.process.machine().lock();
+        state.net.host_faults[self.process.host].meet(HostFault::Dns(DnsChange::Stale));
     }
 }

@@ -414,6 +414,12 @@ fn restrict_faults(document: &Document, has_admin: bool, limits: &mut BinarySyst
         if membership.remove.is_none() {
             lack(Leaving, "the system file has no `membership.remove`");
         }
+        if membership.removes_itself() {
+            unsupported.push((
+                "replace",
+                "`membership.remove` runs on the node that it powers off",
+            ));
+        }
     }
     if !has_admin {
         let reason = "few services allow a node to return with an empty disk; name it in \

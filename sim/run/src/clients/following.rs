@@ -30,16 +30,21 @@ impl Following {
             net,
         }
     }
-}
 
-impl Client for Following {
-    fn call<'a>(&'a mut self, op: &'a Op) -> BoxFuture<'a, Outcome> {
+    /// Returns the client for the present addresses and members.
+    fn current(&mut self) -> &mut dyn Client {
         let revision = self.net.directory_revision();
         if std::mem::replace(&mut self.revision, revision) != revision {
             self.client.close();
             self.client = (self.create)();
         }
-        self.client.call(op)
+        &mut *self.client
+    }
+}
+
+impl Client for Following {
+    fn call<'a>(&'a mut self, op: &'a Op) -> BoxFuture<'a, Outcome> {
+        self.current().call(op)
     }
 
     fn close(&mut self) {
@@ -47,6 +52,6 @@ impl Client for Following {
     }
 
     fn program(&mut self) -> Option<&mut dyn ClientProgram> {
-        self.client.program()
+        self.current().program()
     }
 }

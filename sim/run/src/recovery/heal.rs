@@ -19,7 +19,7 @@ use squall_history::{EffectChange as Change, EffectResult, EntryKind, FaultRef, 
 use squall_scenario::{Capacity, Heal};
 use std::{
     future::Future,
-    sync::{Mutex, OnceLock},
+    sync::{Mutex, OnceLock, atomic::Ordering},
     time::Duration,
 };
 
@@ -252,14 +252,20 @@ impl<'r> Healer<'r> {
     }
 
     /// Returns the time after which a recovery is late. That is [`Self::within`] after `healed`, the
-    /// time at which all faults ended. If an injected error makes a node exit later than that, it
-    /// counts from the latest such exit instead.
+    /// time at which all faults ended. If an injected error makes a node exit later than that, or a
+    /// command changes the members, it counts from the latest such event instead.
     pub(crate) fn recovery_due(&self, healed: SimTime) -> SimTime {
         let last = *self
             .late_error
             .lock()
             .expect("this mutex is never poisoned");
-        last.map_or(healed, |at| at.max(healed)) + self.within()
+        let change = SimTime(
+            self.interpreter
+                .membership
+                .last_change
+                .load(Ordering::Relaxed),
+        );
+        last.map_or(healed, |at| at.max(healed)).max(change) + self.within()
     }
 
     /// Runs `meanwhile`, and restarts any node that exits during that time because of an injected

@@ -90,11 +90,15 @@ pub(crate) async fn probe_nodes(
     }
 }
 
-/// Returns the initial nodes that clients may contact, apart from those that are exempt or have
-/// already been reported.
+/// Returns the initial nodes that clients may contact, and those that a command has added, unless
+/// they are exempt or have already been reported.
 fn ready_nodes(context: &RunContext, membership: &Membership) -> Vec<NodeId> {
     let (contacts, members) = (membership.contacts(), membership.members());
-    let mut nodes = membership.founders();
+    let mut nodes = if context.plan.profile().has_member_commands() {
+        members.clone()
+    } else {
+        membership.founders()
+    };
     nodes.retain(|&id| {
         let is_report = |what: &EntryKind| {
             matches!(what, EntryKind::Event { event, node }

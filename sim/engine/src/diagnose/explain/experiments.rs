@@ -149,7 +149,13 @@ fn affected_targets(history: &[Entry]) -> Vec<Exemption> {
         let EntryKind::Effect(effect) = &entry.what else {
             continue;
         };
-        if let Stopped | NoTarget | Refused | TimedOut | EffectResult::Spared = effect.result {
+        if let Stopped
+        | NoTarget
+        | Refused
+        | TimedOut
+        | EffectResult::Spared
+        | EffectResult::Abandoned = effect.result
+        {
             continue;
         }
         if let EffectChange::Cut { links }

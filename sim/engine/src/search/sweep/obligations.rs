@@ -175,6 +175,8 @@ impl<'r> Review<'r> {
 fn why_ineffective(change: &EffectChange, result: EffectResult) -> Option<String> {
     Some(match (change, result) {
         (_, EffectResult::Started | EffectResult::Stopped | EffectResult::Applied) => return None,
+        // An earlier effect has the reason.
+        (_, EffectResult::Abandoned) => return None,
         (EffectChange::Said { text }, _) => text.clone(),
         (
             EffectChange::Admin {

@@ -40,10 +40,10 @@ impl ServiceTools {
         is_needed.then_some(ServiceTools { mount, dirs })
     }
 
-    /// Returns the host's `PATH`, followed by the tools.
+    /// Returns the host's `PATH`, with the tools first. Another version of them may be installed.
     pub(crate) fn search_path(&self) -> OsString {
-        let mut all = host::variable("PATH").unwrap_or_default();
-        all.extend([":".as_ref(), self.dirs.1.as_os_str()]);
+        let mut all = self.dirs.1.clone().into_os_string();
+        all.extend([":".into(), host::variable("PATH").unwrap_or_default()]);
         all
     }
 

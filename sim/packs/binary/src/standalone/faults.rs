@@ -165,7 +165,7 @@ pub(super) fn actions(plan: &Plan, effect: &Effect) -> Option<Vec<Action>> {
         matches!(effect.change, Change::PowerLoss { .. }) && effect.result == NoTarget;
     if matches!(
         effect.result,
-        Armed | NoTarget | NotHit | Refused | TimedOut | Spared
+        Armed | NoTarget | NotHit | Refused | TimedOut | Spared | EffectResult::Abandoned
     ) && !is_power_loss
     {
         return Some(vec![]);

@@ -82,7 +82,8 @@ impl GenericTransport {
     fn full_workload(&self, workload: &WorkloadSpec) -> Option<String> {
         let operations = self.file.document.operations(workload)?;
         // Nobody has chosen this workload, and its isolation would remain unchecked.
-        let lacks_transactions = workload.operation("txn").is_some() && !operations.contains(&"txn");
+        let lacks_transactions =
+            workload.operation("txn").is_some() && !operations.contains(&"txn");
         if lacks_transactions && self.file.document.protocol.store.is_some() {
             return None;
         }

@@ -65,17 +65,24 @@ impl Resolver {
             Resolver::Current(net, aliases) => (net, aliases),
         };
         let view = net.begin_dns_query();
-        let mut server = NameServer::of(&view.records, aliases);
-        // Programs would prefer the IPv6 addresses, which `/etc/hosts` omits in other runs.
-        (server.records).retain(|(name, kind, _)| *kind != AAAA || name == "localhost");
-        server.ttl = SHORT_TTL;
-        server.failure = match view.error {
+        let failure = match view.error {
             None => None,
             Some(DnsError::ServerFailure) => Some(SERVER_FAILURE),
             Some(DnsError::NoSuchName) => Some(NAME_ERROR),
             Some(DnsError::Timeout) => return None,
         };
-        Some((server.respond(query)?, view.delay))
+        let respond = |records: &[HostRecord]| {
+            let mut server = NameServer::of(records, aliases);
+            // Programs would prefer the IPv6 addresses, which `/etc/hosts` omits in other runs.
+            (server.records).retain(|(name, kind, _)| *kind != AAAA || name == "localhost");
+            (server.ttl, server.failure) = (SHORT_TTL, failure);
+            server.respond(query)
+        };
+        let response = respond(&view.records)?;
+        if view.is_stale && respond(&net.directory()).is_none_or(|current| current != response) {
+            net.meet_stale_dns();
+        }
+        Some((response, view.delay))
     }
 }
 
