@@ -146,7 +146,8 @@ pub(super) async fn log_in(stream: &mut Stream, login: &Login) -> Result<(), Err
     };
     HandshakeResponse::new(
         Some(scramble(&plugin, &nonce, &login.password)?),
-        greeting.server_version_parsed().unwrap_or_default(),
+        // This version selects UTF-8.
+        (5, 5, 3),
         Some(login.user.as_bytes()),
         None::<&[u8]>,
         Some(plugin),
