@@ -9,6 +9,8 @@ fn packages(selection: &str) -> BTreeSet<String> {
     cargo.args([
         "tree",
         "--offline",
+        // Without a target, Cargo merges a library of the program with the same one of a macro.
+        "--target=host-tuple",
         "--locked",
         "--prefix=none",
         "--format={p} {f}",

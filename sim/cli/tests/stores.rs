@@ -26,7 +26,8 @@ fn every_command_finds_the_services_tools_where_the_service_sees_them() {
     );
     let system = "format: 1\nname: s\nbinary: ./install/bin/store\n\
         setup: [{ run: [./form.sh] }, { run: [ctl] }, { run: [sh, -c, ctl] }]\n\
-        commands: { load: { run: [./form.sh] } }\n";
+        checks: { ok: { run: [ctl] } }\n\
+        commands: { load: { run: [sh, -c, 'ctl && exec perl -MIO::Socket -e \"IO::Socket::INET->new(q(n1:1))\"'] } }\n";
     fs::write(at("system.yaml"), system).unwrap();
     let scenario = "format: 1\nname: s\ncluster: { nodes: 1 }\nduration: 1s\n\
         workloads: [commands: { clients: 1, think: 500ms }]\n";

@@ -608,6 +608,7 @@ const COMMENTS_MAY_NAME_A_SERVICE: &[&str] = &[
     "sim/run/src/pack.rs",
     "sim/run/src/service_events.rs",
     "sim/scenario/src/faults/admin.rs",
+    "sim/scenario/src/faults/members.rs",
     "sim/scenario/src/model/cluster.rs",
 ];
 

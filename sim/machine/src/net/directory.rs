@@ -60,12 +60,12 @@ impl Machine {
     pub fn set_standing(&self, host: HostId, standing: Standing) {
         let (_, mut state) = self.lock();
         state.net.nics[host.0].standing = standing;
-        state.net.revision += 1;
+        state.net.version += 1;
     }
 
     /// Returns the number of changes to the hosts' addresses and standings so far.
-    pub fn directory_revision(&self) -> u32 {
-        self.lock().1.net.revision
+    pub fn directory_version(&self) -> u32 {
+        self.lock().1.net.version
     }
 
     /// Returns whether `change` has affected a DNS query of `host`, since it last started.
@@ -80,9 +80,9 @@ impl SimNet {
         self.process.machine().resolves_by_dns()
     }
 
-    /// See [`Machine::directory_revision`].
-    pub fn directory_revision(&self) -> u32 {
-        self.process.machine().directory_revision()
+    /// See [`Machine::directory_version`].
+    pub fn directory_version(&self) -> u32 {
+        self.process.machine().directory_version()
     }
 
     /// Returns the current record of each host, starting with the nodes in the order of their ids.

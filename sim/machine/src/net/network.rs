@@ -196,7 +196,7 @@ pub(crate) struct Network {
     /// The addresses that hosts have given up, oldest first, each with its host.
     pub(super) former_addresses: Vec<(Ipv4Addr, usize)>,
     /// The number of changes to the hosts' addresses and standings.
-    pub(super) revision: u32,
+    pub(super) version: u32,
     /// True if programs must look up other hosts by DNS.
     pub(super) resolves_by_dns: bool,
     /// The random stream that selects requests to duplicate.
@@ -224,7 +224,7 @@ impl Network {
             nics: Vec::new(),
             host_faults: Vec::new(),
             former_addresses: Vec::new(),
-            revision: 0,
+            version: 0,
             resolves_by_dns: false,
             conns: Conns::default(),
             connecting: BTreeMap::new(),

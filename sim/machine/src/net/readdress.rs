@@ -44,7 +44,7 @@ impl Machine {
             (state.traffic()).close_process_sockets(now, host, incarnation, true);
             let former = state.net.nics[host].replace_address(ip);
             state.net.former_addresses.push((former, host));
-            state.net.revision += 1;
+            state.net.version += 1;
         }
         state.traffic().redirect_handshakes(now);
         Vec::from_iter(moves.into_iter().map(|(host, _)| HostId(host)))

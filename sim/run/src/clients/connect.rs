@@ -62,7 +62,7 @@ pub(crate) fn connector(
         standby.equip(
             client
                 .program()
-                .filter(|_| machine.directory_revision() == 0),
+                .filter(|_| machine.directory_version() == 0),
         );
         if !machine.resolves_by_dns() {
             return client;

@@ -12,8 +12,8 @@ pub(crate) struct Following {
     client: Box<dyn Client>,
     create: Box<dyn Fn() -> Box<dyn Client> + Send>,
     net: SimNet,
-    /// The revision of the machine's directory with which `client` was created.
-    revision: u32,
+    /// The version of the machine's directory with which `client` was created.
+    version: u32,
 }
 
 impl Following {
@@ -26,15 +26,15 @@ impl Following {
         Following {
             client,
             create: Box::new(create),
-            revision: net.directory_revision(),
+            version: net.directory_version(),
             net,
         }
     }
 
     /// Returns the client for the present addresses and members.
     fn current(&mut self) -> &mut dyn Client {
-        let revision = self.net.directory_revision();
-        if std::mem::replace(&mut self.revision, revision) != revision {
+        let version = self.net.directory_version();
+        if std::mem::replace(&mut self.version, version) != version {
             self.client.close();
             self.client = (self.create)();
         }

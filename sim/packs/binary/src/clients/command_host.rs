@@ -156,8 +156,8 @@ struct CommandSource {
 
 /// The commands for one state of the nodes' addresses and of the membership.
 struct Prepared {
-    /// The revision of the machine's directory in that state.
-    revision: u32,
+    /// The version of the machine's directory in that state.
+    version: u32,
     commands: BTreeMap<String, (ClientCommand, Result<Invocation, CommandFailure>)>,
     /// The value of `SQUALL_NODES`.
     nodes: String,
@@ -185,7 +185,7 @@ impl CommandSource {
         });
         known.extend(addresses(&topology));
         Prepared {
-            revision: self.net.directory_revision(),
+            version: self.net.directory_version(),
             commands: commands.collect(),
             nodes: nodes_variable(&topology),
             addresses: known,
@@ -254,7 +254,7 @@ impl Running {
     /// Returns the commands for the current addresses and members.
     fn prepared(&self) -> MutexGuard<'_, Prepared> {
         let mut prepared = self.prepared.lock().expect("this mutex is never poisoned");
-        if prepared.revision != self.source.net.directory_revision() {
+        if prepared.version != self.source.net.directory_version() {
             *prepared = self.source.prepare(std::mem::take(&mut prepared.addresses));
         }
         prepared

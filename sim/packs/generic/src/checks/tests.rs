@@ -774,7 +774,7 @@ fn contradictory_options_are_rejected() {
         ("set: { consistency: eventual, settle: 11m }", "at most 10m"),
         (
             "register: { consistency: eventual, mix: { cas: 1 } }",
-            "`cas` cannot be checked",
+            "`cas` can be checked only",
         ),
     ] {
         let error = parse(workload).unwrap_err();

@@ -44,14 +44,14 @@ const REJECTED: [&str; 7] = [
     "WRONGTYPE",
 ];
 
-const CAS: &str = "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end \
+const CAS_SCRIPT: &str = "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end \
     redis.call('SET', KEYS[1], ARGV[2]) return 1";
-const RELEASE: &str =
+const RELEASE_SCRIPT: &str =
     "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', KEYS[1]) end";
-const TRANSFER: &str = "local from = (redis.call('HGET', KEYS[1], ARGV[1]) or 100) - ARGV[3] \
+const TRANSFER_SCRIPT: &str = "local from = (redis.call('HGET', KEYS[1], ARGV[1]) or 100) - ARGV[3] \
     local to = (redis.call('HGET', KEYS[1], ARGV[2]) or 100) + ARGV[3] \
     if from < 0 then return 0 end redis.call('HSET', KEYS[1], ARGV[1], from, ARGV[2], to) return 1";
-const STEPS: &str = "local all = {} for i, key in ipairs(KEYS) do all[i] = ARGV[i] == '' and \
+const STEPS_SCRIPT: &str = "local all = {} for i, key in ipairs(KEYS) do all[i] = ARGV[i] == '' and \
     redis.call('LRANGE', key, 0, -1) or redis.call('RPUSH', key, ARGV[i]) end return all";
 
 /// Returns the one command that performs `request`.
@@ -69,7 +69,7 @@ pub(crate) fn command(request: &Request) -> Vec<String> {
     } = request;
     match request.names() {
         ("register", "write") => words(&["SET", key, value]),
-        ("register", "cas") => words(&["EVAL", CAS, "1", key, &request.expected, value]),
+        ("register", "cas") => words(&["EVAL", CAS_SCRIPT, "1", key, &request.expected, value]),
         ("register", "delete") => words(&["DEL", key]),
         ("register" | "counter", "read") => words(&["GET", key]),
         ("set", "add") => words(&["SADD", key, value]),
@@ -78,18 +78,18 @@ pub(crate) fn command(request: &Request) -> Vec<String> {
         ("queue", "enqueue") => words(&["RPUSH", key, value]),
         ("queue", "dequeue") => words(&["LPOP", key]),
         ("lock", "acquire") => words(&["SET", key, owner, "NX"]),
-        ("lock", "release") => words(&["EVAL", RELEASE, "1", key, owner]),
+        ("lock", "release") => words(&["EVAL", RELEASE_SCRIPT, "1", key, owner]),
         ("list-append", "append") => words(&["RPUSH", &list(key), value]),
         ("list-append", "read") => words(&["LRANGE", &list(key), "0", "-1"]),
         ("list-append", "txn") => {
-            let mut all = words(&["EVAL", STEPS, &steps.len().to_string()]);
+            let mut all = words(&["EVAL", STEPS_SCRIPT, &steps.len().to_string()]);
             all.extend(steps.iter().map(|it| list(&it.key)));
             all.extend(steps.iter().map(|it| it.value.clone()));
             all
         }
         ("bank", "transfer") => {
             let [from, to, amount] = ["from", "to", "amount"].map(number);
-            words(&["EVAL", TRANSFER, "1", key, &from, &to, &amount])
+            words(&["EVAL", TRANSFER_SCRIPT, "1", key, &from, &to, &amount])
         }
         ("bank", "read") => words(&["HGETALL", key]),
         (workload, op) => unreachable!("`{workload}` has no operation `{op}`"),
