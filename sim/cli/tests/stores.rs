@@ -14,7 +14,11 @@ fn write_program(path: &Path, text: &str) {
 fn every_command_finds_the_services_tools_where_the_service_sees_them() {
     let dir = tempfile::tempdir().unwrap();
     let at = |name: &str| dir.path().join(name);
-    write_program(&at("install/bin/store"), "#!/bin/sh\nexec sleep 1000\n");
+    write_program(
+        &at("install/bin/store"),
+        "#!/usr/bin/perl\nuse IO::Socket;\n$server = IO::Socket::INET->new(LocalPort => 80, Listen => 5);\n\
+         print { $server->accept } qq(hello) while 1;\n",
+    );
     write_program(
         &at("install/bin/ctl"),
         "#!/bin/sh\n[ $0 = /opt/service/bin/ctl ]\n",
@@ -27,7 +31,7 @@ fn every_command_finds_the_services_tools_where_the_service_sees_them() {
     let system = "format: 1\nname: s\nbinary: ./install/bin/store\n\
         setup: [{ run: [./form.sh] }, { run: [ctl] }, { run: [sh, -c, ctl] }]\n\
         checks: { ok: { run: [ctl] } }\n\
-        commands: { load: { run: [sh, -c, 'ctl && exec perl -MIO::Socket -e \"IO::Socket::INET->new(q(n1:1))\"'] } }\n";
+        ports: { client: 80 }\ncommands: { load: { run: [bash, -c, 'ctl && cat </dev/tcp/n1/80'] } }\n";
     fs::write(at("system.yaml"), system).unwrap();
     let scenario = "format: 1\nname: s\ncluster: { nodes: 1 }\nduration: 1s\n\
         workloads: [commands: { clients: 1, think: 500ms }]\n";

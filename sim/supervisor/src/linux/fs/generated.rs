@@ -115,11 +115,11 @@ fn host_lines(process: &Process, program: &Program) -> String {
     } else {
         aliases = Aliases::of(program).resolve(&net.directory());
     }
-    let lines = hosts.iter().cloned().map(|(name, ip)| {
-        let own = aliases.iter().filter(|(_, of)| *of == ip);
+    let lines = hosts.iter().map(|(name, ip)| {
+        let own = aliases.iter().filter(|(_, of)| of == ip);
         let aliases: String = own.map(|(alias, _)| format!(" {alias}")).collect();
         match &program.container.host_name {
-            Some(own) if name == process.host_name() => format!("{ip} {own} {name}{aliases}\n"),
+            Some(own) if *name == process.host_name() => format!("{ip} {own} {name}{aliases}\n"),
             _ => format!("{ip} {name}{aliases}\n"),
         }
     });
