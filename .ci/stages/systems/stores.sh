@@ -25,3 +25,4 @@ sweep_finds linearizable/ squall sweep scenarios/failover.yaml --system valkey.y
 expect_exit 1 squall run scenarios/new-addresses.yaml --system valkey.yaml
 expect_output 'was not served'
 reproduce no-panic/panic valkey-cluster-config/plan.yaml --system valkey.yaml
+reproduce linearizable/ minio-unsynced-rename/plan.yaml --system minio.yaml
