@@ -237,7 +237,7 @@ impl Store {
         }
     }
 
-    /// Returns the options, in YAML, with which `workload` checks what the protocol promises.
+    /// Returns the options, in YAML, with which `workload` checks what the protocol guarantees.
     /// `values` has the defaults of the parameters.
     pub fn workload_defaults(
         &self,

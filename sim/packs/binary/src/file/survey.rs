@@ -1,4 +1,4 @@
-//! What a run has found out about the ports and the protocol of a program.
+//! The ports and the protocol of a program, as a run has observed them.
 
 use super::ProtocolName;
 use squall_env::Env;

@@ -127,7 +127,7 @@ impl Launch {
         Ok(launch)
     }
 
-    /// Returns the programs beside this one, unless commands find them anyway.
+    /// Returns the programs in this one's directory, unless commands find them anyway.
     pub(crate) fn tools(&self) -> Option<ServiceTools> {
         ServiceTools::of(&self.program, self.script.as_deref())
     }

@@ -13,7 +13,7 @@ fn is_standard(dir: &Path) -> bool {
     STANDARD_DIRS.iter().any(|it| dir == Path::new(it))
 }
 
-/// The programs beside a service's `binary`.
+/// The programs in the directory of a service's `binary`.
 pub(crate) struct ServiceTools {
     /// The mount that has them, as the service sees it.
     mount: (String, PathBuf),

@@ -81,7 +81,7 @@ impl GenericTransport {
     /// options allow. Returns `None` if `workloads: all` leaves it out.
     fn full_workload(&self, workload: &WorkloadSpec) -> Option<String> {
         let operations = self.file.document.operations(workload)?;
-        // Nobody has chosen this workload, and its isolation would remain unchecked.
+        // The user has not chosen this workload, and its isolation would remain unchecked.
         let lacks_transactions =
             workload.operation("txn").is_some() && !operations.contains(&"txn");
         if lacks_transactions && self.file.document.protocol.store.is_some() {

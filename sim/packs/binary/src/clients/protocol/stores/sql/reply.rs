@@ -1,4 +1,4 @@
-//! What a database's protocol needs from a client, and what it returns.
+//! The login, the results and the errors of a database's protocol.
 
 use crate::{
     file::{Dialect, SqlOptions},
