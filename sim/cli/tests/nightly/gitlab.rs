@@ -13,7 +13,7 @@ pub enum Trigger {
     Schedule(&'static str),
 }
 
-/// The schedule that the nightly job's instructions ask for.
+/// The schedule that the nightly job's instructions specify.
 pub const NIGHTLY: Trigger = Trigger::Schedule("squall-night");
 
 impl Trigger {

@@ -10,7 +10,7 @@ use crate::{ids::HostId, machine::Machine};
 use squall_effect::{DnsChange, DnsError};
 use std::time::Duration;
 
-/// The conditions under which one DNS query is answered.
+/// The conditions under which one DNS query gets its response.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct DnsView {

@@ -60,7 +60,7 @@ impl HostFaults {
         self.active.iter().filter_map(of_dns).collect()
     }
 
-    /// Returns the records with which the host's queries are answered, if they are stale.
+    /// Returns the records for the responses to the host's queries, if they are stale.
     pub(super) fn stale_records(&self) -> Option<&Vec<HostRecord>> {
         self.has(STALE).then_some(&self.stale)
     }

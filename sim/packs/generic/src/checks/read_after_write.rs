@@ -65,7 +65,7 @@ pub(crate) fn of_register(register: &Object<'_>) -> Option<Verdict> {
         known = completed.len();
         let (newest, value) = (newest?, read.observed.first());
         let sources = match value {
-            // `known-values` reports a value that nobody wrote.
+            // `known-values` reports a value that was never written.
             Some(value) => sources.get(value.as_str())?,
             None => sources.get("").map_or(&[][..], Vec::as_slice),
         };

@@ -71,7 +71,7 @@ impl Bucket {
     }
 }
 
-/// Returns the member of a set that the object `name` stands for. Any other name is returned as it is.
+/// Returns the member of a set that the object `name` represents. Any other name is returned as it is.
 pub(super) fn member(name: &str) -> String {
     let parts = name.split_once('/').and_then(|it| it.1.rsplit_once('~'));
     let padded = parts.and_then(|(start, padding)| {
