@@ -242,12 +242,17 @@ fn an_edit_during_a_sweep_is_reported_even_if_it_is_undone() {
     let project = service();
     let squall = binary().display();
     project.shell(&format!(
-        "'{squall}' sweep s.yaml --count 100000 --jobs 1 --cause-share 0% 2>../errors >&2 &
+        "'{squall}' sweep s.yaml --count 300 --jobs 1 --cause-share 0% 2>../errors >&2 &
          until [ -s reports/latest/inputs.json ]; do kill -0 $!; sleep 0.02; done
-         put one good; kill -INT $!; wait $! || true"
+         put helper.sh ': new'
+         until grep -q unsettled reports/latest/inputs.json; do kill -0 $!; sleep 0.02; done
+         put helper.sh 'true '; kill -INT $!; wait $! || true"
     ));
     let errors = fs::read_to_string(project.at("../errors")).unwrap();
-    assert!(errors.contains("/one: changed while in use"), "{errors}");
+    assert!(
+        errors.contains("/helper.sh: changed while in use"),
+        "{errors}"
+    );
     project.expect("sweep --resume", 2, "changed while in use");
     project.expect("merge reports/latest", 2, "changed while in use");
 }
@@ -260,7 +265,7 @@ fn a_sweep_does_not_pass_if_a_file_changes_while_it_runs() {
     project.shell(&format!(
         "'{squall}' sweep s.yaml --count 30 --jobs 1 >../output 2>&1 &
          until [ -s reports/latest/inputs.json ]; do kill -0 $!; sleep 0.02; done
-         put one good; wait $! || echo exit $? >>../output"
+         put helper.sh ': new'; wait $! || echo exit $? >>../output"
     ));
     let output = fs::read_to_string(project.at("../output")).unwrap();
     assert!(
@@ -269,6 +274,22 @@ fn a_sweep_does_not_pass_if_a_file_changes_while_it_runs() {
     );
     assert!(output.ends_with("exit 4\n"), "{output}");
     assert!(!output.contains("Failure rate"), "{output}");
+}
+
+#[test]
+#[ignore = "waits for a sweep; CI runs it"]
+fn links_times_and_copies_with_the_same_contents_are_no_change() {
+    let project = service();
+    let squall = binary().display();
+    project.shell(&format!(
+        "'{squall}' sweep s.yaml --count 10 --jobs 1 >../output 2>&1 &
+         until [ -s reports/latest/inputs.json ]; do
+           kill -0 $!; ln server helper.sh ..; sleep 0.02; rm ../server ../helper.sh
+         done
+         ln server ../copy; touch node.sh server; cp one ../same; mv ../same one
+         wait $! || {{ cat ../output; false; }}"
+    ));
+    project.expect("sweep --resume", 0, "PASS");
 }
 
 #[test]

@@ -7,6 +7,7 @@
 mod changes;
 mod keyed_hash;
 mod log;
+mod watch;
 
 pub use changes::EnvironmentMismatch;
 pub(crate) use changes::{Changes, Scope};
@@ -176,7 +177,8 @@ impl<'a> Host<'a> {
         }
     }
 
-    /// Makes [`Host::record`] mark the inputs in `scope` that have changed since `start`.
+    /// Makes [`Host::record`] mark the inputs in `scope` whose files have changed in any way since
+    /// `start`. That may be a false alarm, so it suits only a cache.
     pub(crate) fn since(mut self, start: SystemTime, scope: Scope) -> Host<'a> {
         self.guard = Some(Guard { start, scope });
         self
@@ -184,6 +186,15 @@ impl<'a> Host<'a> {
 
     /// Returns the present states of the inputs `keys`, and of those that every run has.
     pub(crate) fn record<'k>(&self, keys: impl IntoIterator<Item = &'k String>) -> Record {
+        self.record_with(keys, &mut |key, found| self.is_unsettled(key, found))
+    }
+
+    /// Like [`Host::record`], but `is_unsettled` decides whether runs may have seen another state.
+    fn record_with<'k>(
+        &self,
+        keys: impl IntoIterator<Item = &'k String>,
+        is_unsettled: &mut dyn FnMut(&str, &Observation) -> bool,
+    ) -> Record {
         let Some(views) = &self.views else {
             return Record::default();
         };
@@ -198,7 +209,7 @@ impl<'a> Host<'a> {
             }
             let state = if found
                 .iter()
-                .any(|observation| self.is_unsettled(&key, observation))
+                .any(|observation| is_unsettled(&key, observation))
             {
                 UNSETTLED.to_string()
             } else if states.is_empty() {

@@ -2,13 +2,22 @@
 //!
 //! An input is stored before the first result that depends on it. Further processes on the same
 //! directory write `inputs-2.json` and so on.
+//!
+//! Contents decide whether a file has changed while runs were in progress. They are compared at the
+//! end, and between runs, because an edit that is undone has still affected some. A file's first hash
+//! is computed after the first run that read it. If it was written before that, the run may have read
+//! other contents, so it counts as changed unless its hash was known from the start.
 
-use super::{Changes, Host, Record, Scope, UNSETTLED};
+use super::{
+    Changes, Environment, Host, Record, Scope, UNSETTLED,
+    watch::{Watch, is_written_since},
+};
 use crate::{Error, Systems, clock, lab::executor::Executor};
 use serde::{Deserialize, Serialize};
 use squall_collections::DynSort;
 use squall_input::atomic;
 use std::{
+    collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
     sync::{Mutex, MutexGuard, PoisonError},
@@ -28,7 +37,17 @@ struct Stored {
 pub(crate) struct InputLog {
     path: PathBuf,
     started: SystemTime,
-    record: Mutex<Record>,
+    /// The hashes that were computed before the first run.
+    known_states: BTreeSet<String>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    record: Record,
+    /// The keys that the runs of this process have observed.
+    observed: BTreeSet<String>,
+    watch: Watch,
 }
 
 /// The inputs that changed while the runs were in progress.
@@ -48,8 +67,18 @@ impl InputLog {
                 n => format!("inputs-{n}.json"),
             }),
             started: clock::now(),
-            record: Mutex::new(record),
+            known_states: BTreeSet::new(),
+            state: Mutex::new(State {
+                record,
+                ..State::default()
+            }),
         }
+    }
+
+    /// Adds the hashes of the programs and their libraries, as they were before the first run.
+    pub(crate) fn knowing(mut self, environment: &Environment) -> InputLog {
+        self.known_states.extend(environment.values().cloned());
+        self
     }
 
     /// Reads the inputs of all processes in `dir`. Those on which they differ count as unsettled,
@@ -89,32 +118,47 @@ impl InputLog {
         }
     }
 
-    /// Stores the new inputs that the runs of `executor` have observed.
+    /// Stores the new inputs that the runs of `executor` have observed, and marks the files whose
+    /// contents have changed.
     pub(crate) fn update(&self, executor: &Executor<'_>) -> Result<(), Error> {
-        let mut record = self.lock();
-        let keys = executor.observed(|key| !record.states.contains_key(key));
-        if keys.is_empty() {
+        let State {
+            record,
+            observed,
+            watch,
+        } = &mut *self.lock();
+        let new = executor.observed(|key| !observed.contains(key));
+        let touched = watch.take_touched();
+        if new.is_empty() && touched.is_empty() {
             return Ok(());
         }
         let host = Host::of_all(executor.systems().all());
-        record.include(&host.since(self.started, Scope::Contents).record(&keys));
-        self.save(&record)
+        if !touched.is_empty() {
+            let changes = Changes::between(record, &host.record(&touched), Scope::Contents);
+            unsettle(record, &changes);
+        }
+        record.include(&host.record_with(&new, &mut |key, found| {
+            let Some(file) = found.file.as_ref().filter(|_| Scope::Contents.has(key)) else {
+                return false;
+            };
+            watch.add(key, file);
+            !self.known_states.contains(&found.state) && is_written_since(file, self.started)
+        }));
+        observed.extend(new);
+        self.save(record)
     }
 
     /// Returns the inputs that have changed while the runs were in progress, and marks them.
     pub(crate) fn close(&self, systems: &Systems) -> Result<ClosingChanges, Error> {
-        let mut record = self.lock();
+        let record = &mut self.lock().record;
         if record.is_empty() {
             return Ok(Default::default());
         }
-        // An edit that was undone has still affected some runs.
-        let host = Host::of_all(systems.all()).since(self.started, Scope::Contents);
-        let mut changes = host.changes(&record, Scope::Checkout);
+        let mut changes = Host::of_all(systems.all()).changes(record, Scope::Checkout);
         let listings = changes.take_listings(&[&*record]);
         if !changes.is_empty() || !listings.is_empty() {
-            listings.add_versions_to(&mut record);
-            unsettle(&mut record, &changes);
-            self.save(&record)?;
+            listings.add_versions_to(record);
+            unsettle(record, &changes);
+            self.save(record)?;
         }
         Ok(ClosingChanges {
             inputs: changes,
@@ -130,8 +174,8 @@ impl InputLog {
         atomic::write(&self.path, json).map_err(Error::io(&self.path))
     }
 
-    fn lock(&self) -> MutexGuard<'_, Record> {
-        self.record.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -87,7 +87,7 @@ impl PreparedSweep {
         log.restore_crashed();
         let executor = Executor::new(systems, settings.jobs(), cancel).contained(settings.limits());
         let mut launcher = Launcher::new(executor, known, &dir);
-        launcher.inputs = Some(log.input_log(&dir));
+        launcher.inputs = Some(log.input_log(&dir).knowing(&manifest.environment));
         // The search of a test ends with its first failure.
         launcher.stage = Some(Stage::Finishing);
         launcher.causes = Ledger::new(settings.causes, settings.budget(deadline));
