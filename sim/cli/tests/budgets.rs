@@ -1,4 +1,6 @@
-//! Tests that no run starts after a budget is spent or the work is cancelled.
+//! Tests that a budget is spent, and that no run starts after that or after the work is cancelled.
+
+mod spent;
 
 use crate::support::{broken_store, expect_exit, squall};
 use squall::engine::{

@@ -19,7 +19,10 @@ use std::{io::IsTerminal, path::PathBuf, time::Duration};
 #[derive(clap::Args)]
 #[command(mut_arg(
     "count",
-    default("20 for each scenario, or as many as its `crash_points` or `requests` need")
+    default(
+        "as many as --budget or --until-quiet allows, or else 20 for each scenario. `crash_points` \
+         and `requests` get as many as they need"
+    )
 ))]
 #[command(mut_arg("max_fail", default("20")))]
 pub(crate) struct Args {
@@ -52,7 +55,8 @@ pub(crate) struct Args {
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
     #[arg(default_missing_value = "true")]
     cheap_repeats: Option<bool>,
-    /// Skip the regression plans in scenarios/regressions, which otherwise run first
+    /// Skip the regression plans in scenarios/regressions, which otherwise run first [default: true
+    /// if --bug is given with paths]
     #[arg(long)]
     no_regressions: bool,
     /// Enable this deliberate bug in the system under test; can be repeated
@@ -85,6 +89,13 @@ impl Args {
     /// Returns whether the seeds to list are a part of all, which must then be counted.
     fn counts_seeds(&self) -> bool {
         self.seeds.has_count() || self.search.shard.is_some()
+    }
+
+    /// Returns whether a limit decides the number of seeds, because the user has chosen none.
+    fn is_open_ended(&self) -> bool {
+        let has_budget =
+            self.options().time_budget.is_some() || self.search.work_budget().is_some();
+        (has_budget || self.until_quiet.is_some()) && !self.seeds.has_count()
     }
 
     fn selection(&self) -> Result<Selection, Error> {
@@ -136,7 +147,8 @@ pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Res
     let output = args.output.with_reports(reports);
     output.with_junit_guard(|| {
         // Preparing a sweep runs its probes, which Ctrl-C must end too.
-        let (printer, cancel) = (EventPrinter::new(&output), interrupt::flag());
+        let cancel = interrupt::flag();
+        let printer = EventPrinter::new(&output, args.is_open_ended() && args.resume.is_none());
         let on_event = |event: SweepEvent<'_>| printer.print(event);
         if args.lines.is_some() && systems.binary_system().is_none() {
             return Err(Error::Usage(
@@ -160,6 +172,11 @@ pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Res
                     )?
                 } else {
                     PreparedSweep::new(&selection, &options, systems, &on_event)?
+                };
+                let sweep = if args.is_open_ended() {
+                    sweep.with_most_seeds()
+                } else {
+                    sweep
                 };
                 let sweep = if args.seeds.is_explicit() {
                     sweep
@@ -201,6 +218,9 @@ pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Res
             return Ok(Exit::Ok);
         }
         let outcome = sweep.run(systems, cancel, &on_event)?;
+        if args.is_open_ended() && outcome.sweep.cut_short.is_none() && outcome.sweep.runs() > 0 {
+            eprintln!("note: the sweep has run all of its seeds before reaching its limit");
+        }
         output.finish(outcome)
     })
 }
@@ -212,18 +232,24 @@ struct EventPrinter<'a> {
     bar: ProgressBar,
     shrinking: Progress,
     is_terminal: bool,
+    /// True if a limit will end the sweep, so that its number of seeds says nothing about progress.
+    is_open_ended: bool,
 }
 
 impl<'a> EventPrinter<'a> {
-    fn new(output: &'a Output) -> EventPrinter<'a> {
-        let style =
-            ProgressStyle::with_template("{bar:30} {pos}/{len} runs, {msg} {prefix}, {eta} left");
+    fn new(output: &'a Output, is_open_ended: bool) -> EventPrinter<'a> {
+        let style = ProgressStyle::with_template(if is_open_ended {
+            "{pos} runs in {elapsed}, {msg} {prefix}"
+        } else {
+            "{bar:30} {pos}/{len} runs, {msg} {prefix}, {eta} left"
+        });
         EventPrinter {
             output,
             shrinking: Progress::new(),
             bar: ProgressBar::hidden()
                 .with_style(style.expect("the progress bar template must be valid")),
             is_terminal: std::io::stderr().is_terminal(),
+            is_open_ended,
         }
     }
 
@@ -272,11 +298,16 @@ impl<'a> EventPrinter<'a> {
                 self.bar.set_position(done as u64);
                 self.bar.set_message(format!("{failures} failed"));
                 // A log gets at most about twenty progress lines.
-                if !self.is_terminal && done.is_multiple_of((total / 20).max(10)) {
-                    eprintln!(
-                        "{done}/{total} runs, {failures} failed {}",
-                        self.bar.prefix()
-                    );
+                let (is_due, runs) = if self.is_open_ended {
+                    (done >= 16 && done.is_power_of_two(), done.to_string())
+                } else {
+                    (
+                        done.is_multiple_of((total / 20).max(10)),
+                        format!("{done}/{total}"),
+                    )
+                };
+                if !self.is_terminal && is_due {
+                    eprintln!("{runs} runs, {failures} failed {}", self.bar.prefix());
                 }
             }
             SweepEvent::LinesMissing(warning) => self.bar.suspend(|| warn_about_lines(warning)),

@@ -15,7 +15,7 @@ use super::{
     report_options::ReportOptions,
     runner::{Execution, Runner, StopReason},
     schedule::{ScheduledRun, expectations},
-    selection::{MAX_SEEDS, Selection, load_entries},
+    selection::{DEFAULT_SEED_COUNT, MAX_SEEDS, Selection, load_entries},
     settings::{Settings, SweepOptions},
     shrinking::shrink_examples,
 };
@@ -90,7 +90,10 @@ impl PreparedSweep {
         on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
     ) -> Result<PreparedSweep, Error> {
         let files = selection.files(&options.reports, systems, on_event)?;
-        let manifest = Manifest::new(&files, selection)?;
+        let mut manifest = Manifest::new(&files, selection)?;
+        if selection.regressions && !selection.sensitivity {
+            manifest.omissions = super::twins::omitted_regressions(systems)?;
+        }
         PreparedSweep::prepare(manifest, None, options, systems, Probes::All)
     }
 
@@ -229,6 +232,20 @@ impl PreparedSweep {
                 .measurements
                 .as_ref()
                 .and_then(|measured| measured.seeds_needed());
+        }
+        self
+    }
+
+    /// Gives a new sweep as many seeds as each of its shards can hold, so that a limit ends it, such as its
+    /// budget. The number depends only on the scenarios and the shard count, so all shards agree on it.
+    pub fn with_most_seeds(mut self) -> PreparedSweep {
+        if self.resumed_dir.is_none() {
+            let all = self.manifest.scenarios.iter();
+            let ordinary = all.filter(|entry| entry.plan.is_none() && entry.within_seeds.is_none());
+            let shards = self.manifest.shard.map_or(1, |shard| shard.count());
+            let count = MAX_SEEDS.saturating_mul(shards) / (ordinary.count() as u64).max(1);
+            let seeds = &mut self.manifest.seeds;
+            seeds.end = seeds.first.saturating_add(count.min(MAX_SEEDS));
         }
         self
     }
@@ -549,7 +566,13 @@ impl PreparedSweep {
         };
         if starts_at_end {
             let first_ordinary = runs.iter().take_while(|run| !run.is_ordinary()).count();
-            runs[first_ordinary..].reverse();
+            // Crash points must not wait for seeds that only a limit ends.
+            let seeds = self.manifest.seeds;
+            let is_long = seeds.end.saturating_sub(seeds.first) > DEFAULT_SEED_COUNT;
+            let is_finite =
+                |run: &ScheduledRun<'_>| run.is_ordinary() && run.entry.seed_count.is_some();
+            let last_finite = runs.iter().rposition(is_finite).filter(|_| is_long);
+            runs[last_finite.map_or(first_ordinary, |index| index + 1)..].reverse();
         }
         let jobs = self.settings.jobs();
         let executor = Executor::new(systems, jobs, cancel).contained(self.settings.limits());
@@ -570,7 +593,7 @@ impl PreparedSweep {
             .causes
             .charge(Purpose::Calibration, Cost { cpu_s, work: 0 });
         launcher.on_event = on_event;
-        launcher.inputs = Some(log.input_log(dir));
+        launcher.inputs = Some(log.input_log(dir).knowing(&self.manifest.environment));
 
         // Without a scenario, the user has requested exactly these plans. Lines are never cached.
         let has_seeds = self.manifest.runs(None).any(|run| run.seed.is_some());

@@ -2,7 +2,7 @@
 //!
 //! This needs only the manifest and no scenario files, so a merge can compute the same list.
 
-use super::shard::Shard;
+use super::{selection::DEFAULT_SEED_COUNT, shard::Shard};
 use serde::{Deserialize, Serialize};
 use squall_report::SelectedScenario;
 use squall_scenario::{
@@ -127,7 +127,8 @@ impl<'a> ScheduledRun<'a> {
 /// all other scenarios seed by seed, and then the added seeds.
 ///
 /// Canaries come early so that they have a result even if the sweep runs out of time. Pairs and cuts
-/// are cheap and finite, so they do not wait for the seeds of a swarm.
+/// are cheap and finite, so they do not wait for the seeds of a swarm. Crash points are finite too, so
+/// other scenarios get only their default number of seeds until those are covered.
 pub(super) fn schedule(
     entries: &[ScenarioEntry],
     seeds: Range<u64>,
@@ -170,22 +171,29 @@ pub(super) fn schedule(
     let runs_per_seed = ordinary.len() as u64;
     let seed_count = seeds.end.saturating_sub(first_seed);
     let count_of = move |entry: &ScenarioEntry| entry.seed_count.unwrap_or(seed_count);
-    let longest = ordinary
-        .iter()
-        .map(|entry| count_of(entry))
-        .max()
-        .unwrap_or(0);
-    let is_needed = move |run: &ScheduledRun<'_>| {
-        run.seed
-            .is_some_and(|seed| seed - first_seed < count_of(run.entry))
+    let first_rounds = seed_count.min(DEFAULT_SEED_COUNT);
+    let own_counts = ordinary.iter().filter_map(|entry| entry.seed_count);
+    let finite_rounds = own_counts.fold(first_rounds, u64::max);
+    let has_open_ended = ordinary.iter().any(|entry| entry.seed_count.is_none());
+    let last_round = if has_open_ended { seed_count } else { 0 };
+    let in_rounds = move |rounds: Range<u64>| {
+        let ordinary = ordinary.clone();
+        let numbers =
+            rounds.start.saturating_mul(runs_per_seed)..rounds.end.saturating_mul(runs_per_seed);
+        numbers.map(move |n| ScheduledRun {
+            entry: ordinary[(n % runs_per_seed) as usize],
+            seed: Some(first_seed + n / runs_per_seed),
+            probe: None,
+            is_extra: false,
+            shard_key: plan_count + n,
+        })
     };
-    let ordinary_runs = (0..longest.saturating_mul(runs_per_seed)).map(move |n| ScheduledRun {
-        entry: ordinary[(n % runs_per_seed) as usize],
-        seed: Some(first_seed + n / runs_per_seed),
-        probe: None,
-        is_extra: false,
-        shard_key: plan_count + n,
+    let early_runs = in_rounds(0..finite_rounds).filter(move |run| {
+        let count = run.entry.seed_count.unwrap_or(first_rounds);
+        run.seed.is_some_and(|seed| seed - first_seed < count)
     });
+    let late_runs =
+        in_rounds(first_rounds..last_round).filter(|run| run.entry.seed_count.is_none());
     let case_runs = listed.into_iter().flat_map(move |entry| {
         let count = cases_of(entry).unwrap_or(0).min(count_of(entry));
         (0..count).map(move |n| ScheduledRun {
@@ -220,7 +228,8 @@ pub(super) fn schedule(
         .chain(plan_runs)
         .chain(canary_runs)
         .chain(case_runs)
-        .chain(ordinary_runs.filter(is_needed))
+        .chain(early_runs)
+        .chain(late_runs)
         .chain(extra_runs)
         .filter(move |run| run.is_in(shard))
 }
@@ -243,4 +252,30 @@ pub(crate) fn expectations<'a>(
         selected.seeds = counts[selected.scenario.as_str()];
     }
     all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    fn entry(name: &str, seed_count: Option<u64>) -> ScenarioEntry {
+        let expected = json!({ "scenario": name, "sometimes": [], "faults": [], "seeds": 0 });
+        let entry = json!({ "path": name, "expected": expected, "seed_count": seed_count });
+        serde_json::from_value(entry).unwrap()
+    }
+
+    #[test]
+    fn a_long_sweep_starts_with_the_runs_of_the_default_one() {
+        let entries = [entry("swarm", None), entry("points", Some(30))];
+        let list = |count: u64| {
+            let runs = schedule(&entries, 5..5 + count, None);
+            Vec::from_iter(runs.map(|run| (run.scenario(), run.seed.unwrap(), run.shard_key)))
+        };
+        let (usual, long) = (list(DEFAULT_SEED_COUNT), list(100));
+        assert_eq!((list(3).len(), usual.len(), long.len()), (33, 50, 130));
+        assert_eq!(long[..50], usual);
+        let rest = (20..100).map(|round| ("swarm", 5 + round, 2 * round));
+        assert_eq!(long[50..], Vec::from_iter(rest));
+    }
 }
