@@ -71,6 +71,29 @@ fn the_smallest_sweep_runs_the_regressions() {
 }
 
 #[test]
+fn a_planted_bug_applies_only_to_the_named_paths() {
+    let dir = tempfile::tempdir().unwrap();
+    let first = crate::support::scenario("smoke/first.yaml");
+    let plan = expect_exit(&squall(dir.path(), &["plan", &first]), 0);
+    fs::create_dir_all(dir.path().join("scenarios/regressions")).unwrap();
+    fs::write(
+        dir.path().join(KEPT),
+        plan.replace("name: first", "name: lost"),
+    )
+    .unwrap();
+    let has_regression = |more: &[&str]| {
+        let args = [&["sweep", "--dry-run"], more].concat();
+        expect_exit(&squall(dir.path(), &args), 0).contains(KEPT)
+    };
+    assert!(has_regression(&[&first]));
+    assert!(!has_regression(&[&first, "--bug", "stale-read"]));
+    assert!(has_regression(&[KEPT, "--bug", "stale-read"]));
+    let settings = format!("format = 1\nscenarios = [{first:?}]\n");
+    fs::write(dir.path().join("squall.toml"), settings).unwrap();
+    assert!(has_regression(&["--bug", "stale-read"]));
+}
+
+#[test]
 fn a_dry_run_of_a_sweep_runs_no_probe() {
     let project = Project::new();
     let points = format!("{SCENARIO}crash_points: {{ states: [killed] }}\n");

@@ -131,7 +131,11 @@ fn run_pages(filter: &str) {
     pages.retain(|page| parts.iter().any(|part| is_selected(page, part)));
 
     let problems = in_parallel(&pages, |page| {
-        run_page(page, Shell::with_squall(), PAGE_TIMEOUT)
+        let shell = match page.path.as_str() {
+            "README.md" | "CONTRIBUTING.md" => Shell::in_clone(),
+            _ => Shell::with_examples(),
+        };
+        run_page(page, shell, PAGE_TIMEOUT)
     });
     assert_none(problems.into_iter().flatten().collect());
 }

@@ -1,7 +1,7 @@
 //! Runs the commands of one documentation page in a single bash process, in a temporary directory.
 
-use super::{ports::Ports, steps::Step};
-use crate::support::{binary, expect_exit, other_program, squall};
+use super::{ports::Ports, repository::Repository, steps::Step};
+use crate::support::{binary, expect_exit, other_program, root, squall};
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};
 use std::{
     fs,
@@ -73,7 +73,26 @@ impl Shell {
 
     /// Creates the environment that the manual assumes: the programs are installed and `squall
     /// examples` has run.
-    pub fn with_squall() -> Shell {
+    pub fn with_examples() -> Shell {
+        let shell = Shell::with_programs();
+        expect_exit(&squall(&shell.path("work"), &["examples"]), 0);
+        shell
+    }
+
+    /// Creates the environment that the README assumes: the programs are installed, and the working
+    /// directory is a clone of this repository.
+    pub fn in_clone() -> Shell {
+        let shell = Shell::with_programs();
+        let (checkout, top) = (Repository::checkout(), root());
+        for file in checkout.files() {
+            let copy = shell.path("work").join(file);
+            fs::create_dir_all(copy.parent().unwrap()).unwrap();
+            fs::copy(top.join(file), copy).unwrap();
+        }
+        shell
+    }
+
+    fn with_programs() -> Shell {
         let shell = Shell::bare();
         symlink(binary(), shell.path("bin/squall")).unwrap();
         for name in ["squall-node", "squall-ctl"] {
@@ -82,7 +101,6 @@ impl Shell {
         symlink(other_program("examples/ledger"), shell.path("ledger")).unwrap();
         fs::write(shell.path("bin/cargo"), CARGO).unwrap();
         fs::set_permissions(shell.path("bin/cargo"), fs::Permissions::from_mode(0o755)).unwrap();
-        expect_exit(&squall(&shell.path("work"), &["examples"]), 0);
         shell
     }
 
