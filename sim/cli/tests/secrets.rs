@@ -1,4 +1,6 @@
-//! Nothing that Squall prints, stores or exports has a secret, wherever its variable is defined.
+//! Nothing that Squall prints, stores or exports has a secret, wherever it is defined.
+
+mod every_key;
 
 use crate::support::{binary, command, files_below, text};
 use flate2::read::GzDecoder;
@@ -359,4 +361,34 @@ fn a_test_has_its_secrets_and_its_files_do_not() {
     let output = project.expect(line, 1, "code 7");
     assert!(output.contains("${API_KEY} ${GIVEN} ${DSN"), "{output}");
     project.assert_stores_no_secret();
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_test_has_the_secrets_of_its_command_line_and_its_files_do_not() {
+    let check = "echo \"$@\"; [ \"$2\" = \"$(echo xyzzy)xyzzy-{1}\" ] || exit 1; exit 7\n";
+    let project = Project::new(&[("check.sh", check)]);
+    let line = "test --jobs 1 --junit junit.xml --prepare echo\t--token=xyzzyxyzzy-2 \
+        --check=echo\tdb://app:xyzzyxyzzy-3@db -- sh check.sh --password xyzzyxyzzy-{1}";
+    let output = project.expect(line, 1, "code 7");
+    let shown = "--password ${SQUALL_SECRET_PASSWORD}";
+    assert!(output.contains(shown), "{output}");
+    project.assert_stores_no_secret();
+
+    let replay = &output[output.find("replay ").unwrap()..];
+    let replay = replay.lines().next().unwrap();
+    project.expect(replay, 65, "this shell lacks $SQUALL_SECRET_PASSWORD");
+    let shell = "SQUALL_SECRET_PASSWORD=xyzzyxyzzy-{1} SQUALL_SECRET_TOKEN=xyzzyxyzzy-2 \
+        SQUALL_SECRET_DB_PASSWORD=xyzzyxyzzy-3";
+    let replayed = project.expect(&format!("{shell} {replay}"), 1, "code 7");
+    assert!(!replayed.contains("warning"), "{replayed}");
+}
+
+#[test]
+fn a_job_gets_no_secret_from_the_commands_that_install_the_service() {
+    let system = "format: 1\nname: s\nbinary: sh\nchecks: { ok: { run: ['true'] } }\n\
+        install: { run: ['curl -u ann:xyzzyxyzzy-1 example.org'] }\n";
+    let project = Project::new(&[("system.yaml", system), ("kill.yaml", KILL)]);
+    let line = "night init --scheduler cron kill.yaml --system system.yaml";
+    project.expect(line, 2, "write `curl -u ann:${PASSWORD} example.org`");
 }

@@ -62,7 +62,10 @@ impl Launch {
             );
         }
         external.extend(project.variables.references.borrow().found.iter().cloned());
-        external.retain(|(_, value)| launch.texts().any(|it| it.contains(value.as_str())));
+        external.retain(|(name, value)| {
+            launch.env.get(name) == Some(value)
+                || launch.texts().any(|it| it.contains(value.as_str()))
+        });
         let own = (launch.env.iter()).flat_map(|(name, value)| find_in_variable(name, value));
         let private = (external.iter()).flat_map(|it| find_in_private_variable(&it.0, &it.1));
         let found = own.chain(private).filter(|it| !is_in_names(project, &it.1));

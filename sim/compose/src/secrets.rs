@@ -6,6 +6,7 @@ use crate::read::{
     substitute::Substitution,
 };
 use squall_input::secrets::is_public;
+use std::collections::BTreeSet;
 
 /// Returns whether `value` is a part of the name of the project, of a service or of an image.
 pub(crate) fn is_in_names(project: &Project, value: &str) -> bool {
@@ -36,11 +37,9 @@ pub fn dotenv_variables(bytes: &[u8]) -> Vec<(String, String)> {
         rest = statement.unwrap_or(next_line).trim_start();
     }
     let mut all = Vec::from_iter(values);
-    for variable in text.lines().flat_map(literal_readings) {
-        if !all.contains(&variable) {
-            all.push(variable);
-        }
-    }
+    let mut seen = BTreeSet::from_iter(all.iter().cloned());
+    let others = text.lines().flat_map(literal_readings);
+    all.extend(others.filter(|variable| seen.insert(variable.clone())));
     all
 }
 

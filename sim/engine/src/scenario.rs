@@ -86,7 +86,7 @@ pub fn parse_unmeasured(
              system file with `--system FILE`"
         ));
     }
-    let scenario = systems.parse(name, source)?;
+    let LoadedScenario { scenario, source } = without_secrets(name, source, systems)?;
     if let Some(given) = given.filter(|_| scenario.system_file().is_none()) {
         return mismatch(format!(
             "tests the system `{}`, which the system file `{given}` does not replace: run it \
@@ -101,10 +101,30 @@ pub fn parse_unmeasured(
                 .to_string(),
         );
     }
-    Ok(LoadedScenario {
-        scenario,
-        source: source.to_string(),
-    })
+    Ok(LoadedScenario { scenario, source })
+}
+
+/// Parses `source`, and puts variables in place of its secrets before anything can store or print them.
+fn without_secrets(name: &str, source: &str, systems: &Systems) -> Result<LoadedScenario, Error> {
+    let mut all = systems.all().iter().map(|pack| pack.secrets());
+    let secrets = all.find(|secrets| !secrets.is_empty()).unwrap_or_default();
+    // The positions in errors must be those of the user's text.
+    let scenario = systems.parse(name, source).map_err(|error| match error {
+        Error::Scenario(diagnostics) => diagnostics.hiding(&secrets).into(),
+        other => other,
+    })?;
+    Ok(
+        match squall_scenario::secrets::concealed(source, &secrets) {
+            Some(source) => LoadedScenario {
+                scenario: systems.parse(name, &source)?,
+                source,
+            },
+            None => LoadedScenario {
+                scenario,
+                source: source.to_string(),
+            },
+        },
+    )
 }
 
 /// Reads a scenario or plan from a file, and enables the planted `bugs` in it.

@@ -27,6 +27,8 @@ pub mod probe;
 mod reach;
 mod reachability;
 pub mod requests;
+#[doc(hidden)]
+pub mod secrets;
 pub mod shrink;
 mod site_faults;
 mod strategy;

@@ -3,6 +3,7 @@
 use crate::container::Container;
 use crate::traffic::{Outage, Traffic};
 use squall_history::NodeId;
+use squall_input::secrets::Secrets;
 use squall_machine::DiskGuarantees;
 use std::{
     collections::BTreeMap,
@@ -71,10 +72,8 @@ pub struct Program {
     pub node_aliases: Vec<(String, NodeId)>,
     /// The host's directory whose files the disk starts with, if any.
     pub project: Option<Project>,
-    /// The names of the variables whose values must not be recorded.
-    pub(crate) secret_names: Vec<String>,
-    /// Further texts that must not be recorded, each after its name.
-    pub(crate) secret_texts: Vec<(String, String)>,
+    /// The values that must not be recorded.
+    pub(crate) secrets: Secrets,
     /// The TCP ports of localhost that lead to other hosts.
     pub forwarded_ports: Vec<ForwardedPort>,
     /// The root, the user and the volumes.
@@ -109,8 +108,7 @@ impl Program {
             host_aliases: Vec::new(),
             node_aliases: Vec::new(),
             project: None,
-            secret_names: Vec::new(),
-            secret_texts: Vec::new(),
+            secrets: Secrets::default(),
             forwarded_ports: Vec::new(),
             container: Container::default(),
         }
@@ -289,6 +287,12 @@ pub enum ProcessEvent<'a> {
         /// True if the loop changes nothing, so that it cannot be a finite computation.
         is_spinning: bool,
     },
+    /// This call has failed for the first time, and only because Squall lacks it.
+    Refused(&'a str),
+    /// A refused call would have changed how data is stored. This names its feature, such as `O_TMPFILE`.
+    StorageRefused(&'a str),
+    /// The process has opened an unchanged file of the host or of its image.
+    Opened(&'a File),
     /// The process replaced its program.
     Executed {
         /// The path at which the process sees its new executable.

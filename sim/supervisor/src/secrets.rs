@@ -1,28 +1,26 @@
-//! Keeps the values of some of a program's variables out of logs and reports.
+//! Keeps a program's secrets out of logs and reports.
 
 use crate::program::{ProcessEvent, ProcessObserver, Program};
 use squall_input::secrets::Secrets;
 
 /// Gives `program` a variable whose value must not be recorded.
 pub fn add_secret_variable(program: &mut Program, name: &str, value: String) {
+    program.secrets.add_with_parts(name, &value);
     program.env.push((name.to_string(), value));
-    program.secret_names.push(name.to_string());
 }
 
-/// Hides these texts, each of which follows its name, in the output of `program`.
-pub fn add_secret_texts(program: &mut Program, texts: impl Iterator<Item = (String, String)>) {
-    program.secret_texts.extend(texts);
+/// Hides `secrets` in the output of `program`.
+///
+/// # Panics
+/// If the program has secrets already. Call this before [`add_secret_variable`].
+pub fn add_secret_texts(program: &mut Program, secrets: &Secrets) {
+    assert!(program.secrets.is_empty(), "{:?}", program.secrets);
+    program.secrets = secrets.clone();
 }
 
 /// Returns the secrets of `program`.
 pub fn secrets_of(program: &Program) -> Secrets {
-    let mut secrets = Secrets::of_values(&program.secret_texts);
-    for (name, value) in &program.env {
-        if program.secret_names.contains(name) {
-            secrets.add_with_parts(name, value);
-        }
-    }
-    secrets
+    program.secrets.clone()
 }
 
 /// Returns an observer that passes events to `observer` without the secrets.

@@ -116,6 +116,15 @@ impl DataFile {
         }
     }
 
+    /// Returns the contents if they are text of at most `size_max` bytes.
+    pub(super) fn text(&self, size_max: usize) -> Option<Template> {
+        match &self.contents {
+            Contents::Text(text) => (text.source().len() <= size_max).then(|| (**text).clone()),
+            Contents::Bytes(bytes) if bytes.len() > size_max => None,
+            Contents::Bytes(bytes) => str::from_utf8(bytes).ok().map(Template::literal),
+        }
+    }
+
     pub fn expand(&self, values: &Values) -> Vec<u8> {
         match &self.contents {
             Contents::Text(template) => template.expand(values).into_bytes(),

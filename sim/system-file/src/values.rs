@@ -15,7 +15,6 @@ use squall_scenario::{
 use std::{
     fmt::Debug,
     marker::PhantomData,
-    sync::Arc,
     time::{Duration, SystemTime},
 };
 
@@ -292,10 +291,10 @@ impl Scalar for Date {
 
 /// A regular expression that is searched for in each line of a node's output.
 #[derive(Clone, Debug)]
-pub struct Pattern(pub Regex, Arc<Secrets>);
+pub struct Pattern(pub Regex, Secrets);
 
 impl Pattern {
-    pub(super) fn set_secrets(&mut self, secrets: Arc<Secrets>) {
+    pub(super) fn set_secrets(&mut self, secrets: Secrets) {
         self.1 = secrets;
     }
 
@@ -346,7 +345,7 @@ impl Scalar for Pattern {
             let message = "this regular expression matches even an empty line";
             return Err((message.into(), "add text that the line must contain".into()));
         }
-        Ok(Pattern(regex, Arc::default()))
+        Ok(Pattern(regex, Secrets::default()))
     }
 
     fn text(&self) -> &str {

@@ -1,7 +1,10 @@
 //! The values of Compose files after substitution, and the rules by which they merge.
 
 use super::{files::clean, variables::Variables};
-use squall_input::{escape, excerpt};
+use squall_input::{
+    escape, excerpt,
+    secrets::{Secrets, find_in_text},
+};
 use squall_scenario::{
     split_tag,
     yaml::{Kind, Node},
@@ -142,10 +145,13 @@ impl Value {
         self.error(format!("`{}` {predicate}", excerpt(&self.key)))
     }
 
-    /// Returns the error for a value of the wrong form. It quotes the value, which must not be secret.
+    /// Returns the error for a value of the wrong form. It quotes the value, without its secrets.
     pub(crate) fn expected(&self, form: &str) -> String {
         match self.as_text() {
-            Some(text) => self.problem(format!("must be {form}, found `{}`", excerpt(text))),
+            Some(text) => {
+                let shown = Secrets::of_values(&find_in_text(text)).hide(text);
+                self.problem(format!("must be {form}, found `{}`", excerpt(&shown)))
+            }
             None => self.problem(format!("must be {form}")),
         }
     }

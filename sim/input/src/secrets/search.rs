@@ -1,7 +1,8 @@
 //! Finds the whole values of credentials in a configuration. Each function returns names and values.
 
 use super::names::{
-    CREDENTIAL_LEN_MIN, is_count, is_path, is_public, looks_generated, names_credential,
+    CREDENTIAL_LEN_MIN, is_count, is_credential, is_key_file, is_path, is_plain, is_public,
+    may_name_credential, names_attribute, names_password, variable_name,
 };
 
 /// The starts of values that are flags or structures.
@@ -13,14 +14,47 @@ const SCHEMES: [&str; 3] = ["basic ", "bearer ", "token "];
 /// The names that mean a credential inside a connection string or a URL, but not elsewhere.
 const CONNECTION_NAMES: [&str; 5] = ["key", "pw", "pwd", "sig", "signature"];
 
+/// The names that look like those of credentials, but whose values are data or addresses.
+const DATA_NAMES: &str = "FASTCGI_PASS GRPC_PASS IDEMPOTENCY_KEY KEY KEYS MEMCACHED_PASS PRIMARY_KEY \
+    PROXY_PASS SCGI_PASS UWSGI_PASS X_IDEMPOTENCY_KEY";
+
+/// The values that choose a way to authenticate.
+const MODES: &str = "anonymous bearer default digest external gssapi internal kerberos native oauth2 \
+    plaintext simple";
+
+/// The first words of the flags that have no value, such as `--no-auth`.
+const SWITCHES: &str = "allow ask disable enable no prompt require skip use with without";
+
+/// The starts of the names of clients, each with its short option for a password.
+const CLIENTS: [(&str, &str); 10] = [
+    ("cqlsh", "-p"),
+    ("curl", "--user"),
+    ("curl", "-u"),
+    ("mariadb", "-p"),
+    ("mongo", "-p"),
+    ("mosquitto_", "-P"),
+    ("mysql", "-p"),
+    ("redis-", "-a"),
+    ("sshpass", "-p"),
+    ("valkey-", "-a"),
+];
+
+/// The most bytes on either side of a name that are examined. It bounds the cost of a long line.
+const CONTEXT_MAX: usize = 8_192;
+
 /// Secrets, each as its name and its value.
 pub type Found = Vec<(String, String)>;
 
 /// The kind of text that is searched.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Scope {
-    Text,
     Variable,
+    /// A shell command, a request or a sentence.
+    Text,
+    /// A file of settings.
+    Configuration,
+    /// A program in a language other than the shell's.
+    Source,
 }
 
 fn scheme_len(value: &str) -> usize {
@@ -54,87 +88,249 @@ pub(super) fn is_plausible(value: &str) -> bool {
     value.len() >= CREDENTIAL_LEN_MIN && !has_reference && !is_public(value, [])
 }
 
-/// Returns the secret of a setting that has the name of a credential.
-fn secret(name: &str, value: &str) -> Option<(String, String)> {
+/// Returns whether a value takes its text from elsewhere, as `$PASSWORD` and `$(cat file)` do.
+fn is_substitution(value: &str) -> bool {
+    let Some(rest) = value.strip_prefix('$') else {
+        return value.starts_with('`');
+    };
+    let mut parts = rest
+        .trim_start_matches('$')
+        .split(|it: char| !it.is_alphanumeric() && it != '_');
+    let name = parts.next().unwrap_or_default();
+    // A password may start with `$` too.
+    !name.contains(char::is_lowercase) || name.chars().all(|it| it.is_lowercase() || it == '_')
+}
+
+/// Returns whether a value without quotes is code or a pattern, as `get("token")` and `\w+` are.
+fn is_expression(value: &str) -> bool {
+    let rest = value.trim_start_matches(|it: char| it.is_alphabetic() || "_.".contains(it));
+    let is_call =
+        rest.starts_with(['(', '[']) && rest.trim_end_matches(';').ends_with([')', ']', '(']);
+    is_call || value.starts_with(['(', '\\', '<', '=']) || value.starts_with(".*")
+}
+
+/// Returns `value` as a secret called `name`, if it can be one.
+fn secret(name: &str, value: &str, scope: Scope) -> Option<(String, String)> {
     let value = without_scheme(value);
+    let is_setting = || {
+        is_substitution(value)
+            || is_key_file(value)
+            || value.contains("://")
+            || MODES.split(' ').any(|it| it.eq_ignore_ascii_case(value))
+    };
     let is_secret = is_plausible(value)
         && !is_count(name, value)
         && !is_path(value)
-        && !NOT_SECRET.iter().any(|it| value.starts_with(it));
-    is_secret.then(|| (name.to_string(), value.to_string()))
+        && !NOT_SECRET.iter().any(|it| value.starts_with(it))
+        && (scope == Scope::Variable || !is_setting());
+    is_secret.then(|| (variable_name(name), value.to_string()))
 }
 
-/// Returns the secret of a setting, if its name is that of a credential.
-fn credential(name: &str, value: &str) -> Option<(String, String)> {
-    secret(name, value).filter(|_| names_credential(name))
+fn credential_in(name: &str, value: &str, scope: Scope) -> Option<(String, String)> {
+    let is_secret = is_credential(name, without_scheme(value))
+        && DATA_NAMES.split(' ').all(|it| it != variable_name(name))
+        // `secretName` is not a secret.
+        && (scope == Scope::Variable || !names_attribute(name) || !is_plain(value));
+    is_secret.then(|| secret(name, value, scope))?
 }
 
-/// Searches a header or another named text. Unlike in a variable, a token in it is data.
-pub fn find_in_setting(name: &str, value: &str) -> Found {
-    credential(name, value).map_or_else(|| find_in_text(value), |it| vec![it])
+/// Returns the secret of a setting, if it is a credential.
+pub(super) fn credential(name: &str, value: &str) -> Option<(String, String)> {
+    credential_in(name, value, Scope::Text)
 }
 
-/// Searches the arguments of a program, each of which is one whole value.
-pub fn find_in_arguments(arguments: &[&str]) -> Found {
-    let mut found = Vec::new();
-    for (index, argument) in arguments.iter().enumerate() {
-        let is_name = |it: &str| it.chars().all(is_in_name) && !is_data_key(it);
-        let attached = argument.split_once('=').filter(|it| is_name(it.0));
-        let separate = arguments.get(index + 1).filter(|_| is_name(argument));
-        // The clients of databases take a password directly after `-p`.
-        let short = argument
-            .strip_prefix("-p")
-            .filter(|it| looks_generated(it) && !it.contains('='));
-        let setting = attached
-            .or(short.map(|it| ("password", it)))
-            .or(separate.map(|it| (*argument, *it)));
+/// Returns whether `next` is another argument, and not the value of `flag`.
+fn is_switch(flag: &str, next: &str) -> bool {
+    let first = flag.trim_start_matches('-').split(['-', '_']).next();
+    is_plain(next) && SWITCHES.split(' ').any(|it| Some(it) == first)
+}
+
+/// Searches a program and its arguments.
+pub(super) fn find_in_words(words: &[&str]) -> Found {
+    let mut found = client_passwords(words);
+    let is_name = |text: &str| text.chars().all(is_in_name);
+    for (index, word) in words.iter().enumerate() {
+        // Any other word may be a command or the name of a test, as in `pytest -k token tests/`.
+        let is_set = index > 0 && words[index - 1].eq_ignore_ascii_case("set");
+        let has_value = is_name(word) && (word.starts_with('-') || is_set);
+        let next = words.get(index + 1);
+        let separate =
+            next.filter(|next| has_value && !next.starts_with('-') && !is_switch(word, next));
+        let attached = word.split_once('=').filter(|(name, _)| is_name(name));
+        let setting = attached.or(separate.map(|value| (*word, *value)));
         match setting.and_then(|(name, value)| credential(name, value)) {
             Some(secret) => found.push(secret),
-            None => found.extend(find_in_text(argument)),
+            None => found.extend(find_in(word, Scope::Text)),
         }
     }
     found
 }
 
-fn is_in_name(character: char) -> bool {
+/// Returns the passwords that follow the short options of well-known clients, as in `mysql -pPASSWORD`.
+fn client_passwords(words: &[&str]) -> Found {
+    let (mut found, mut client) = (Found::new(), "");
+    for (index, word) in words.iter().enumerate() {
+        let program = word.rsplit('/').next().unwrap_or(word);
+        if CLIENTS.iter().any(|(start, _)| program.starts_with(start)) {
+            client = program;
+        } else if ["|", "||", "&&", ";"].contains(word) {
+            client = "";
+        }
+        for (start, option) in CLIENTS.iter().filter(|it| client.starts_with(it.0)) {
+            let is_attached = ["mariadb", "mysql"].contains(start);
+            let value = match word.strip_prefix(option) {
+                Some(rest) if is_attached => Some(rest.trim_matches(['"', '\''])),
+                Some("") => words.get(index + 1).copied(),
+                _ => None,
+            };
+            let password = match *start {
+                "curl" => value.and_then(|login| Some(login.split_once(':')?.1)),
+                _ => value,
+            };
+            found.extend(password.and_then(|it| secret("password", it, Scope::Text)));
+        }
+    }
+    found
+}
+
+pub(super) fn is_in_name(character: char) -> bool {
     character.is_ascii_alphanumeric() || "_-.".contains(character)
 }
 
-/// Returns whether a name is that of a store's key, which is data.
-fn is_data_key(name: &str) -> bool {
-    ["key", "keys"].contains(&&*name.trim_matches('-').to_ascii_lowercase())
+/// Returns the offset of `part`, which is a slice of `text`.
+fn offset(text: &str, part: &str) -> usize {
+    part.as_ptr() as usize - text.as_ptr() as usize
 }
 
-/// Searches a file, a body or a target for settings, passwords in URLs, and private keys.
-pub fn find_in_text(text: &str) -> Found {
-    find_in(text, Scope::Text)
+/// A name on a line of text.
+struct Mention<'l> {
+    before: &'l str,
+    name: &'l str,
+    after: &'l str,
 }
 
+impl<'l> Mention<'l> {
+    fn new(line: &'l str, name: &'l str) -> Mention<'l> {
+        let (start, end) = (offset(line, name), offset(line, name) + name.len());
+        Mention {
+            before: &line[line.floor_char_boundary(start.saturating_sub(CONTEXT_MAX))..start],
+            name,
+            after: &line[end..line.floor_char_boundary(end + CONTEXT_MAX)],
+        }
+    }
+
+    fn secrets(&self, scope: Scope) -> Found {
+        let Mention { before, name, .. } = *self;
+        // The user of a URL may be called `x-access-token`.
+        if before.ends_with("://") {
+            return vec![];
+        }
+        let is_of_connection = (scope == Scope::Variable || before.ends_with(';'))
+            && self.after.trim_start().starts_with('=')
+            && (CONNECTION_NAMES.iter()).any(|it| it.eq_ignore_ascii_case(name));
+        let values = values_after(before, name, self.after).into_iter().flatten();
+        let values = values.filter(|value| scope == Scope::Variable || self.assigns(value, scope));
+        let secret = |value| {
+            if is_of_connection {
+                secret(name, value, scope)
+            } else {
+                credential_in(name, value, scope)
+            }
+        };
+        values.filter_map(secret).collect()
+    }
+
+    /// Returns whether the name sets `value`, which follows it. Code and sentences have such names too.
+    fn assigns(&self, value: &str, scope: Scope) -> bool {
+        let Mention { before, name, .. } = *self;
+        let between = &self.after[..offset(self.after, value)];
+        let (is_flag, is_password) = (name.starts_with('-'), names_password(name));
+        let is_quoted = between.len() > 1 && between.ends_with(['"', '\'']);
+        if before.ends_with('$') || before.ends_with("${") {
+            return false;
+        } else if scope == Scope::Source {
+            let is_word = is_plain(value) && (!is_password || value.contains([' ', '_']));
+            return is_quoted && !is_word;
+        } else if is_quoted || before.ends_with('<') {
+            return true;
+        } else if scope == Scope::Text && is_expression(value) {
+            return false;
+        }
+        let is_word = is_plain(value);
+        if between.contains('=') {
+            // A command may have code such as `token = request.token`.
+            !(scope == Scope::Text && is_word && !is_password && value.contains(['.', '_']))
+        } else if between.contains(':') {
+            // Outside a file, this may be a message such as `token: expired`.
+            let starts_entry =
+                before.trim().is_empty() || before.trim_end().ends_with(['"', '{', ',', '-']);
+            let is_key = (scope == Scope::Configuration && starts_entry)
+                || name.contains('-')
+                || !name.contains(char::is_lowercase);
+            !is_word || is_key || is_password
+        } else if is_flag {
+            !is_switch(name, value) && !value.starts_with('-')
+        } else {
+            let is_directive = (scope == Scope::Configuration && is_password) || name == "AUTH";
+            !value.contains(' ') && (!is_word || is_directive)
+        }
+    }
+}
+
+/// Returns the passwords in statements such as `CREATE USER app PASSWORD '...'`, and the tokens that
+/// follow `Bearer` or a user's name in Redis's `AUTH`.
+fn phrase_passwords(line: &str, words: &[&str]) -> Found {
+    let mut found = Found::new();
+    let lower = line.to_ascii_lowercase();
+    for phrase in [" password '", " identified by '"] {
+        for (at, _) in lower.match_indices(phrase) {
+            let quoted = line[at + phrase.len()..].split_once('\'');
+            let value = quoted.map(|it| it.0).filter(|it| !it.contains(' '));
+            found.extend(value.and_then(|it| secret("password", it, Scope::Text)));
+        }
+    }
+    for pair in words.windows(2) {
+        let last = pair[0].rsplit(['-', ':', '=', '"', '\'']).next();
+        if last.is_some_and(|it| it.eq_ignore_ascii_case("bearer")) {
+            let token = pair[1].split(['"', '\'', ',']).next();
+            let token = token.filter(|it| !is_plain(it) && !is_expression(it));
+            found.extend(token.and_then(|it| secret("token", it, Scope::Text)));
+        }
+    }
+    if let ["AUTH", _, password] = words {
+        found.extend(secret("auth", password, Scope::Text));
+    }
+    found
+}
+
+/// Searches a text for settings, passwords in addresses, and private keys.
 pub(super) fn find_in(text: &str, scope: Scope) -> Found {
     let mut found = Vec::new();
     for line in text.lines() {
-        for name in line.split(|it| !is_in_name(it)) {
-            let start = name.as_ptr() as usize - line.as_ptr() as usize;
-            let (before, after) = (&line[..start], &line[start + name.len()..]);
-            let is_of_connection = (scope == Scope::Variable || before.ends_with(';'))
-                && after.trim_start().starts_with('=')
-                && (CONNECTION_NAMES.iter()).any(|it| it.eq_ignore_ascii_case(name));
-            // The user of a URL may be called `x-access-token`.
-            let is_user = before.ends_with("://");
-            if !is_user && (is_of_connection || (!is_data_key(name) && names_credential(name))) {
-                let values = values_after(before, name, after).into_iter().flatten();
-                found.extend(values.filter_map(|value| secret(name, value)));
-            }
+        let names = line.split(|it| !is_in_name(it));
+        for name in names.filter(|name| may_name_credential(name)) {
+            found.extend(Mention::new(line, name).secrets(scope));
         }
     }
-    found.extend(url_passwords(text).filter_map(|(scheme, it)| secret(scheme, it)));
-    found.extend(login_passwords(text).filter_map(|it| secret("password", it)));
+    for (scheme, password) in url_passwords(text) {
+        found.extend(secret(&format!("{scheme}_password"), password, scope));
+    }
+    found.extend(login_passwords(text).filter_map(|it| secret("password", it, scope)));
     for block in text.split("-----BEGIN ").skip(1) {
         let key = block
             .split_once("PRIVATE KEY-----")
             .filter(|it| !it.0.contains('\n'));
         let key = key.and_then(|it| it.1.split_once("-----END"));
-        found.extend(key.map(|it| ("PRIVATE KEY".to_string(), it.0.trim().to_string())));
+        found.extend(key.map(|it| ("PRIVATE_KEY".to_string(), it.0.trim().to_string())));
+    }
+    for line in text.lines() {
+        let words = line.split_whitespace();
+        let words = Vec::from_iter(words.map(|word| word.trim_matches(['"', '\''])));
+        found.extend(phrase_passwords(line, &words));
+        if scope != Scope::Source {
+            let bare = words.iter().map(|word| word.trim_end_matches(';'));
+            found.extend(client_passwords(&Vec::from_iter(bare)));
+        }
     }
     found
 }
@@ -142,7 +338,7 @@ pub(super) fn find_in(text: &str, scope: Scope) -> Found {
 /// Returns the scheme and the password of each URL in `text`.
 pub(super) fn url_passwords(text: &str) -> impl Iterator<Item = (&str, &str)> {
     text.match_indices("://").filter_map(|(at, _)| {
-        let before = &text[..at];
+        let before = &text[text.floor_char_boundary(at.saturating_sub(CONTEXT_MAX))..at];
         let scheme = before
             .rsplit(|it: char| !it.is_ascii_alphanumeric())
             .next()?;
@@ -186,6 +382,9 @@ fn values_after<'l>(before: &str, name: &str, after: &'l str) -> Option<Vec<&'l 
     }
     let is_first = ["", "-", "export"].contains(&before.trim());
     let after = after.strip_prefix(['"', '\'']).unwrap_or(after);
+    // The flag and its value may be items of a list, as in `[--password, VALUE]`.
+    let listed = after.strip_prefix(',').filter(|_| name.starts_with("--"));
+    let after = listed.unwrap_or(after);
     let is_assigned = after.trim_start().starts_with('=');
     let value = match after.trim_start().strip_prefix(['=', ':']) {
         Some(value) => value.trim_start(),
@@ -216,7 +415,9 @@ fn values_after<'l>(before: &str, name: &str, after: &'l str) -> Option<Vec<&'l 
     let is_one_word = !whole.contains([' ', '\t', '}']);
     let may_have_spaces = is_in_list || (is_first && !name.starts_with('-'));
     Some(match (is_assigned, is_first) {
-        (false, true) => vec![value.trim_end().trim_end_matches([',', ';'])],
+        (false, true) if !name.starts_with('-') => {
+            vec![value.trim_end().trim_end_matches([',', ';'])]
+        }
         (true, _) if whole != word && (may_have_spaces || is_one_word) => vec![whole, word],
         _ => vec![word],
     })

@@ -59,7 +59,7 @@ impl OmittedSecrets {
     /// # Errors
     /// If one of those files cannot be read.
     pub fn find(system: &SystemFile, image: &host::Image) -> io::Result<OmittedSecrets> {
-        let secrets = Secrets::of_values(system.secrets());
+        let secrets = system.secrets();
         let mut cuts = BTreeMap::new();
         for (path, _) in image.files().filter(|_| !secrets.is_empty()) {
             let bytes = fs::read(path)?;
@@ -97,6 +97,10 @@ impl OmittedSecrets {
     /// Names the secrets that this computer lacks, and the ways to supply them.
     pub fn restore(&self, image: &host::Image, root: &Path) -> Result<(), String> {
         let (known, mut missing) = (self.known_secrets(), BTreeSet::new());
+        let mut by_name = BTreeMap::<_, Vec<_>>::new();
+        for (form, name) in known.forms() {
+            by_name.entry(name).or_default().push(form);
+        }
         for (path, _) in image.files() {
             let Some(cuts) = self.cuts.get(path) else {
                 continue;
@@ -107,9 +111,9 @@ impl OmittedSecrets {
             let original = original_of(path, bytes.len());
             for cut in cuts {
                 let in_original = original.get(cut.range.clone());
-                let named = known.forms().filter(|it| it.1 == cut.name);
-                let mut texts =
-                    (in_original.into_iter()).chain(named.chain(known.forms()).map(|it| it.0));
+                let named = by_name.get(&*cut.name).into_iter().flatten().copied();
+                let others = known.forms().map(|(form, _)| form);
+                let mut texts = in_original.into_iter().chain(named).chain(others);
                 match texts
                     .find(|it| cut.fits(it))
                     .zip(bytes.get_mut(cut.range.clone()))

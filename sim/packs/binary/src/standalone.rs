@@ -85,7 +85,7 @@ impl Standalone {
         data["simulated"] = json!(symptom.simulated);
         let (mut nodes, mut commands) = (programs.nodes(&steps.events)?, programs.commands()?);
         let omitted_files = secrets::omit_dotenv_files(&mut nodes);
-        let secrets = HiddenSecrets::find(file, &json!([nodes, commands, data]));
+        let secrets = HiddenSecrets::new(file.secrets(), &plan.to_yaml_text());
         let scripts = programs.scripts(&json!([nodes, commands]));
         for value in [&mut nodes, &mut commands, &mut data] {
             secrets.hide_in(value);

@@ -3,7 +3,7 @@
 use squall_collections::DynSort;
 use squall_input::{
     escape, needs_escape,
-    secrets::{Secrets, find_in_text, is_token},
+    secrets::{Secrets, find_in_file, is_token},
 };
 use std::{collections::BTreeSet, fmt};
 
@@ -102,15 +102,14 @@ impl Diagnostics {
         });
         let words = variables.flat_map(|value| value.split(|it| !is_in_word(it)));
         let tokens = words.filter(|it| is_token(it));
-        let mut found = find_in_text(source);
+        let mut found = find_in_file(name, source);
         found.extend(tokens.map(|it| ("token".to_string(), it.to_string())));
-        diagnostics.hiding(&found)
+        diagnostics.hiding(&Secrets::of_values(&found))
     }
 
-    /// Hides these values, each of which follows its name, in the messages and the quoted lines.
+    /// Hides `secrets` in the messages and the quoted lines.
     #[must_use]
-    pub fn hiding(mut self, values: &[(String, String)]) -> Diagnostics {
-        let secrets = Secrets::of_values(values);
+    pub fn hiding(mut self, secrets: &Secrets) -> Diagnostics {
         self.source = String::from_utf8_lossy(&secrets.masked(self.source.as_bytes())).into();
         // A message has only an excerpt of a long value, which may end within a secret.
         let hide = |text: &str| {

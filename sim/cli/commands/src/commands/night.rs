@@ -4,7 +4,10 @@ mod history;
 mod init;
 
 use crate::system_file::SystemOptions;
-use squall_engine::{Error, Exit, Systems, night::NightWarning};
+use squall_engine::{
+    Error, Exit, Systems,
+    night::{JobExtras, NightWarning},
+};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -35,10 +38,24 @@ impl Args {
     }
 }
 
+/// Returns what a job needs for the system file. Fails if the job's files would have a secret.
+fn job_extras(options: &SystemOptions) -> Result<JobExtras, Error> {
+    let extras = options.job_extras()?;
+    let mut commands = extras.system_commands.iter();
+    match commands.find(|command| extras.secrets.are_in(command.as_bytes())) {
+        Some(command) => Err(Error::Usage(format!(
+            "a job's files must not hold the secret in `install.run`: write `{}`, and give the job \
+             that variable",
+            squall_input::escape(&extras.secrets.hide(command))
+        ))),
+        None => Ok(extras),
+    }
+}
+
 pub(crate) fn run(args: &Args, options: &SystemOptions, systems: &Systems) -> Result<Exit, Error> {
     let warn = &|warning: NightWarning| eprintln!("warning: {warning}");
     match &args.command {
-        Command::Init(args) => init::run(args, options.job_extras()?, systems, warn),
+        Command::Init(args) => init::run(args, job_extras(options)?, systems, warn),
         Command::Add(args) => history::add(args, warn),
         Command::MarkKnown(args) => history::mark_known(args, warn),
         Command::Page(args) => history::page(args, warn),

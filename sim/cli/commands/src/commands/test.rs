@@ -13,7 +13,13 @@ use squall_engine::{
     sweep::{SweepEvent, SweepOptions},
     test_command::{ProgramOutcome, SuiteOutcome, TestCommand, TestFiles, TestRun},
 };
-use squall_input::{secrets::find_in_variable, units};
+use squall_input::{
+    secrets::{
+        SHELL_PREFIX, Secrets, find_in_arguments, find_in_text, find_in_variable, from_shell,
+        remove_public,
+    },
+    units,
+};
 use squall_report::{Format, combined_junit, tests_junit};
 use squall_scenario::CrashStates;
 use std::{
@@ -37,7 +43,7 @@ enum Disk {
 #[derive(clap::Args)]
 #[command(mut_arg(
     "count",
-    default("200 for each test, 20 with --check, or as many as --budget allows")
+    default("as many as --budget allows, or else 200 for each test, or 20 with --check")
 ))]
 #[command(mut_arg("max_fail", default("1")))]
 #[command(mut_arg(
@@ -126,10 +132,26 @@ impl Args {
         Ok(command)
     }
 
+    /// Returns the secrets of the three commands, by the names of the variables that will have them.
+    fn secrets(&self) -> Result<Secrets, Error> {
+        let words = Vec::from_iter(self.command.iter().map(String::as_str));
+        let others = || self.check.iter().chain(&self.prepare);
+        let mut found = find_in_arguments(&words);
+        found.extend(others().flat_map(|text| find_in_text(text)));
+        remove_public(&mut found, words.first().copied());
+        let mut all = Vec::new();
+        // These names are taken.
+        for text in self.command.iter().chain(others()) {
+            all.extend(from_shell(text).map_err(Error::Usage)?);
+        }
+        all.extend(
+            (found.into_iter()).map(|(name, value)| (format!("{SHELL_PREFIX}{name}"), value)),
+        );
+        Ok(Secrets::of_values(&all))
+    }
+
     fn fills_budget(&self) -> bool {
-        self.search.options().time_budget.is_some()
-            && !self.seeds.has_count()
-            && self.check.is_none()
+        self.search.options().time_budget.is_some() && !self.seeds.has_count()
     }
 
     fn options(&self, builtin: &Systems) -> SweepOptions {
@@ -177,12 +199,12 @@ impl Args {
     }
 }
 
-/// Restarts this program with each secret of an `--env NAME=VALUE` in its environment, and with only
-/// the name among its arguments. Runs inherit such a variable, so that no file stores its value.
-fn move_secrets_to_environment(variables: &[(String, String)]) -> Result<(), Error> {
+/// Restarts this program with each secret of its arguments in its environment, and with only the name
+/// among its arguments. Runs read such a variable, so that no file stores its value.
+fn move_secrets_to_environment(args: &Args) -> Result<(), Error> {
     let mut arguments = Vec::from_iter(std::env::args_os().skip(1));
     let (mut command, mut has_secret) = (this_program(), false);
-    for (name, value) in variables {
+    for (name, value) in &args.env {
         if find_in_variable(name, value).is_empty() {
             continue;
         }
@@ -196,6 +218,20 @@ fn move_secrets_to_environment(variables: &[(String, String)]) -> Result<(), Err
             }
         }
     }
+    let secrets = args.secrets()?;
+    let first_word = arguments.len().saturating_sub(args.command.len());
+    for (index, argument) in arguments.iter_mut().enumerate() {
+        let Some(text) = argument.to_str() else {
+            continue;
+        };
+        let mut others = args.check.iter().chain(&args.prepare);
+        let stored = secrets.add_variables(text);
+        if stored != text && (index >= first_word || others.any(|it| text.ends_with(it))) {
+            *argument = stored.into();
+            has_secret = true;
+        }
+    }
+    command.envs((&secrets).into_iter().cloned());
     if has_secret {
         return Err(Error::io(Path::new("squall"))(
             command.args(arguments).exec(),
@@ -205,7 +241,7 @@ fn move_secrets_to_environment(variables: &[(String, String)]) -> Result<(), Err
 }
 
 pub(crate) fn run(args: &Args, builtin: &Systems) -> Result<Exit, Error> {
-    move_secrets_to_environment(&args.env)?;
+    move_secrets_to_environment(args)?;
     let write_problem = |text: &str| args.junit.write(|| Ok(combined_junit(&[incomplete(text)])));
     write_problem("the test did not finish")?;
     let suite = search(args, builtin).or_else(|it| write_problem(&it.to_string()).and(Err(it)))?;

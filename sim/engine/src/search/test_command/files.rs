@@ -8,7 +8,7 @@ mod scenarios;
 mod variables;
 
 use super::{
-    omissions::{Kept, LABEL_MAX, Omission},
+    omissions::{Kept, LABEL_MAX, Omitted},
     options::{RACE_DIVISOR, TestCommand},
     runner::Runner,
     toolchain::{Program, Wanted},
@@ -17,7 +17,7 @@ use crate::{Error, search::sweep::seed_from_text};
 use paths::{beside_copy, between, in_copy, is_in_project, project_root, relative, text_of};
 use serde_json::{Map, Value, json};
 use squall_collections::Collect;
-use squall_input::atomic;
+use squall_input::{atomic, secrets::Secrets};
 use squall_scenario::format_duration;
 use std::{
     fs,
@@ -56,7 +56,7 @@ pub struct TestFiles {
     /// True for a command that is divided into other programs, but has regressions as a whole.
     pub(crate) has_only_regressions: bool,
     pub(crate) notes: Vec<String>,
-    pub(crate) omissions: Vec<Omission>,
+    pub(crate) omissions: Vec<Omitted>,
 }
 
 impl TestCommand {
@@ -68,6 +68,11 @@ impl TestCommand {
 
     /// Like [`write_files`](Self::write_files). `with_race` also builds Go tests with `-race`.
     pub fn write_builds(&self, reports: &Path, with_race: bool) -> Result<Vec<TestFiles>, Error> {
+        let command = self.with_secrets().map_err(Error::Usage)?;
+        command.write_programs(reports, with_race)
+    }
+
+    fn write_programs(&self, reports: &Path, with_race: bool) -> Result<Vec<TestFiles>, Error> {
         let current = std::env::current_dir().map_err(Error::io(Path::new(".")))?;
         let scratch = tempfile::tempdir().map_err(Error::io(&std::env::temp_dir()))?;
         let regressions = Kept::all()?;
@@ -212,6 +217,18 @@ fn add_unused_regressions(all: &mut [TestFiles], regressions: &[Kept]) {
 /// Escapes text in which a system file would replace placeholders.
 fn literal(text: &str) -> String {
     text.replace('{', "{{").replace('}', "}}")
+}
+
+/// Puts a variable in place of each of `secrets` in the texts of `value`.
+fn add_variables(value: &mut Value, secrets: &Secrets) {
+    match value {
+        Value::String(text) => *text = secrets.add_variables(text),
+        Value::Array(items) => items.iter_mut().for_each(|it| add_variables(it, secrets)),
+        Value::Object(fields) => fields
+            .values_mut()
+            .for_each(|it| add_variables(it, secrets)),
+        _ => {}
+    }
 }
 
 /// Returns a program's name as a system file in the canonical directory `base` must give it.
@@ -409,6 +426,9 @@ impl TestFiles {
         }
         if !self.variables.inherited.is_empty() {
             system["test"]["inherit"] = self.variables.inherited.clone().into();
+        }
+        for key in ["args", "env", "prepare", "checks", "test"] {
+            add_variables(&mut system[key], &command.secrets);
         }
         Ok(system)
     }

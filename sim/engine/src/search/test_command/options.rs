@@ -2,6 +2,7 @@
 
 use crate::{guard::known::KnownSources, search::sweep::Shard};
 use squall_history::USUAL_STALL_MAX;
+use squall_input::secrets::{Found, Secrets, from_shell};
 use squall_scenario::CrashStates;
 use std::{collections::BTreeMap, ops::Range, path::PathBuf, time::Duration};
 
@@ -39,6 +40,8 @@ pub struct TestCommand {
     pub states: u64,
     /// The states that the command line chose, which replace that number.
     pub(crate) chosen_states: Option<CrashStates>,
+    /// The values that have replaced variables in the three commands, and that no file may store.
+    pub(crate) secrets: Secrets,
     /// The seeds of the thread schedules.
     pub seeds: Range<u64>,
     /// The simulated time within which each command must exit.
@@ -67,10 +70,27 @@ impl TestCommand {
             cpu_model: None,
             states: 6,
             chosen_states: None,
+            secrets: Secrets::default(),
             timeout: DEFAULT_TIMEOUT,
             max_stall: USUAL_STALL_MAX,
             allow_untested: vec![],
         }
+    }
+
+    /// Returns this command with the value of each variable such as `${env.SQUALL_SECRET_A}`.
+    ///
+    /// # Errors
+    /// Names a variable that is not set.
+    pub(super) fn with_secrets(&self) -> Result<TestCommand, String> {
+        let (mut command, mut found) = (self.clone(), Found::new());
+        let others = command.check.iter_mut().chain(&mut command.prepare);
+        for text in command.words.iter_mut().chain(others) {
+            let values = from_shell(text)?;
+            *text = Secrets::of_values(&values).fill_variables(text);
+            found.extend(values);
+        }
+        command.secrets = Secrets::of_values(&found);
+        Ok(command)
     }
 
     /// Returns the time by which a schedule can make a thread late. It does not count as a hang.

@@ -12,7 +12,7 @@ pub use survey::Survey;
 pub use test_files::test_files;
 
 use crate::error::Error;
-use squall_input::{bounded::read_past, secrets::Found};
+use squall_input::{bounded::read_past, secrets::Secrets};
 use squall_scenario::Params;
 use squall_scenario::yaml::SOURCE_MAX;
 use std::path::{Path, PathBuf};
@@ -25,7 +25,7 @@ pub struct SystemFile {
     pub(crate) dir: PathBuf,
     pub(crate) param_overrides: Params,
     pub(crate) survey: Option<Survey>,
-    secrets: Found,
+    secrets: Secrets,
 }
 
 impl SystemFile {
@@ -66,9 +66,9 @@ impl SystemFile {
         self.survey = Some(survey.clone());
     }
 
-    /// Returns the name and the text of each value that must not be recorded.
-    pub fn secrets(&self) -> impl Iterator<Item = &(String, String)> {
-        self.secrets.iter()
+    /// Returns the values that must not be recorded.
+    pub fn secrets(&self) -> &Secrets {
+        &self.secrets
     }
 
     /// Returns `value` as plans and reports have it, which is an alias if it is a secret one of the

@@ -161,7 +161,7 @@ impl Launch {
         let document = &file.document;
         let has_names = !document.nodes.0.is_empty() || document.container.names().next().is_some();
         program.date = document.date.as_ref().map(|date| date.time);
-        add_secret_texts(&mut program, file.secrets().cloned());
+        add_secret_texts(&mut program, file.secrets());
         Launch {
             program,
             environment: None,

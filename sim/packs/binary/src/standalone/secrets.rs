@@ -1,26 +1,19 @@
-//! Finds credentials in a configuration, and replaces each by a marker wherever it occurs.
+//! Replaces each secret of an export with a marker.
 //!
 //! The runtime gives all markers of one name the same dummy value, so a client and its server still agree.
 
-use super::python::visit;
-use crate::SystemFile;
 use serde_json::Value as Json;
-use squall_input::secrets::{
-    ESCAPED_VARIABLE, Secrets, find_in_arguments, find_in_setting, find_in_text, find_in_variable,
-    is_dotenv, is_public,
-};
+use squall_input::secrets::{ESCAPED_VARIABLE, Secrets, is_dotenv};
 use std::collections::BTreeSet;
 
-/// The suffix of each encoding in a plan, and that of the encoding which a script uses for it.
-const SUFFIXES: [(&str, &str); 7] = [
-    ("", ""),
-    (":url", ":url"),
-    (":url-path", ":url"),
-    (":url-form", ":url"),
-    (":json", ""),
-    (":json-ascii", ""),
-    (":base64", ":base64"),
-];
+/// Returns the suffix of the encoding that a script uses for the one that has `suffix` in a plan.
+fn script_suffix(suffix: &str) -> &str {
+    match suffix {
+        ":base64" => suffix,
+        _ if suffix.starts_with(":url") => ":url",
+        _ => "",
+    }
+}
 
 /// Returns a name that can follow `RIG_` in a variable.
 fn marker_name(name: &str) -> String {
@@ -28,15 +21,6 @@ fn marker_name(name: &str) -> String {
         .to_uppercase()
         .replace(|it: char| !it.is_ascii_alphanumeric(), "_");
     name.trim_matches('_').to_string()
-}
-
-/// Returns the secret of a file such as `db.password`, whose only line is one.
-fn whole_file(name: &str, text: &str) -> Vec<(String, String)> {
-    if text.trim().contains(char::is_whitespace) {
-        vec![]
-    } else {
-        find_in_setting(name.rsplit('/').next().unwrap_or(name), text.trim())
-    }
 }
 
 /// Replaces the contents of each `.env*` file of `nodes` with a marker, and returns a note for each.
@@ -53,51 +37,32 @@ pub(super) fn omit_dotenv_files(nodes: &mut Json) -> BTreeSet<String> {
 }
 
 /// The names and the values of the credentials that an export leaves out.
-pub struct HiddenSecrets(Secrets);
+pub struct HiddenSecrets {
+    /// The secrets by the names that plans use.
+    of_system: Secrets,
+    /// All secrets by the names of their markers.
+    marked: Secrets,
+}
 
 impl HiddenSecrets {
-    /// Searches the arguments, variables, files and requests in `tree`.
-    pub(super) fn find(file: &SystemFile, tree: &Json) -> HiddenSecrets {
-        let (mut found, mut public) = (Vec::new(), Vec::new());
-        visit(tree, &mut |key, value| match (key, value) {
-            ("env" | "headers" | "files", Json::Object(all)) => {
-                let texts = all
-                    .iter()
-                    .filter_map(|(name, it)| Some((name, it.as_str()?)));
-                found.extend(texts.flat_map(|(name, text)| match key {
-                    "files" if is_dotenv(name.as_ref()) => vec![],
-                    "files" => [find_in_text(text), whole_file(name, text)].concat(),
-                    "env" => find_in_variable(name, text),
-                    _ => find_in_setting(name, text),
-                }));
-            }
-            ("args", Json::Array(all)) => {
-                found.extend(find_in_arguments(&Vec::from_iter(
-                    all.iter().filter_map(Json::as_str),
-                )));
-            }
-            ("body" | "path" | "send", Json::String(text)) => found.extend(find_in_text(text)),
-            // A password such as `postgres` is also a part of names that must stay.
-            ("executable" | "role", Json::String(name)) => public.push(name.clone()),
-            _ => {}
-        });
-        found.retain(|(_, value)| !is_public(value, public.iter().map(String::as_str)));
-        let named = file.secrets().cloned().chain(found);
-        let named = Vec::from_iter(named.map(|(name, value)| (marker_name(&name), value)));
-        HiddenSecrets(Secrets::of_values(&named))
+    /// Combines the secrets of a system with those in the requests of `plan`, which is its text. A plan
+    /// must store those, but a script can do without.
+    pub(super) fn new(of_system: &Secrets, plan: &str) -> HiddenSecrets {
+        let of_plan = squall_scenario::secrets::in_requests(plan);
+        let all = of_system.into_iter().chain(&of_plan);
+        let named = Vec::from_iter(all.map(|(name, value)| (marker_name(name), value.clone())));
+        HiddenSecrets {
+            of_system: of_system.clone(),
+            marked: Secrets::of_values(&named),
+        }
     }
 
     pub(super) fn hide(&self, text: &str) -> String {
         // The requests of a plan already have variables.
-        let unescaped = |text: String| text.replace(ESCAPED_VARIABLE, "${env.");
-        let mut text = unescaped(self.0.to_variables(text));
-        for (name, _) in self.0.values() {
-            for (suffix, in_script) in SUFFIXES {
-                let marker = format!("<secret:{name}{in_script}>");
-                text = text.replace(&format!("${{env.{name}{suffix}}}"), &marker);
-            }
-        }
-        unescaped(text)
+        let filled = self.of_system.fill_variables(text);
+        let marker = |name: &str, suffix: &str| format!("<secret:{name}{}>", script_suffix(suffix));
+        let hidden = self.marked.replace_values(&filled, &marker);
+        hidden.replace(ESCAPED_VARIABLE, "${env.")
     }
 
     pub(super) fn hide_in(&self, tree: &mut Json) {
@@ -111,11 +76,11 @@ impl HiddenSecrets {
 
     /// Returns whether `bytes` contain one of the values.
     pub fn are_in(&self, bytes: &[u8]) -> bool {
-        self.0.are_in(bytes)
+        self.marked.are_in(bytes)
     }
 
     pub(super) fn notes(&self) -> impl Iterator<Item = String> {
-        self.0.values().iter().map(|(name, _)| {
+        (&self.marked).into_iter().map(|(name, _)| {
             format!(
                 "the secret {name} is left out, as are scripts and crash files that contain it. If a \
                  dummy value does not work, set RIG_{name}"

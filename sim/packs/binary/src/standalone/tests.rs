@@ -2,11 +2,6 @@
 
 use super::{python::*, *};
 
-fn secrets(tree: &Json) -> HiddenSecrets {
-    let file = SystemFile::parse("s.yaml".as_ref(), "format: 1\nname: s\nbinary: s\n").unwrap();
-    HiddenSecrets::find(&file, tree)
-}
-
 #[test]
 fn a_string_stays_on_one_line_of_ascii() {
     let text = json!("\"\"\"\n\\ \u{2028}é\0");
@@ -16,33 +11,22 @@ fn a_string_stays_on_one_line_of_ascii() {
 }
 
 #[test]
-fn a_credential_is_hidden_wherever_it_occurs() {
-    let mut tree = json!([{
-        "args": ["--requirepass", "first-one", "--url=db://me:second-one@db"],
-        "env": { "API_TOKEN": "third-one", "SECRET_KEY_BASE": "/a&fifth-one" },
-        "send": "GET /?api_key=sixth-one&a=1",
-        "files": { "a.conf": "password = \"fourth-one\"\n" },
-        "headers": { "Authorization": "Bearer third-one" },
-        "body": "first-one",
-    }]);
-    secrets(&tree.clone()).hide_in(&mut tree);
-    assert!(!tree.to_string().contains("-one"), "{tree}");
-    assert_eq!(tree[0]["body"], "<secret:REQUIREPASS>");
-    assert_eq!(
-        tree[0]["headers"]["Authorization"],
-        "Bearer <secret:API_TOKEN>"
-    );
-}
-
-#[test]
-fn paths_variables_and_ordinary_words_are_not_credentials() {
-    let tree = json!([{
-        "executable": "/usr/bin/postgres",
-        "args": ["--tls-key=/opt/system/key.pem", "--no-password", "--verbose"],
-        "env": { "DB_PASSWORD": "postgres", "PASSWORD": "password", "TOKEN": "test" },
-        "headers": { "authorization": "Bearer ${token_1}" },
-    }]);
-    assert_eq!(secrets(&tree).notes().next(), None);
+fn a_secret_of_the_system_or_the_plan_is_marked_wherever_it_occurs() {
+    let system = "format: 1\nname: s\nbinary: s\nargs: [--requirepass, first/one]\nenv: { apiToken: second-one }";
+    let file = SystemFile::parse("s.yaml".as_ref(), system).unwrap();
+    let plan = "resend: { request: { send: 'GET /?api_key=third-one' } }";
+    let mut tree = json!([
+        "first/one first%2Fone",
+        { "Authorization": "Bearer ${env.apiToken}" },
+        "third-one ${env.}A}",
+    ]);
+    HiddenSecrets::new(file.secrets(), plan).hide_in(&mut tree);
+    let expected = json!([
+        "<secret:REQUIREPASS> <secret:REQUIREPASS:url>",
+        { "Authorization": "Bearer <secret:APITOKEN>" },
+        "<secret:API_KEY> ${env.A}",
+    ]);
+    assert_eq!(tree, expected);
 }
 
 #[test]
