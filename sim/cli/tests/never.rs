@@ -10,7 +10,7 @@ use std::{fs, sync::Arc};
 fn outage(never: &str) -> String {
     format!(
         "format: 1\nname: outage\ncluster: {{ nodes: 3 }}\nduration: 3s\n\
-         workloads: [register: {{ clients: 2, think: 50ms }}]\n\
+         workloads: [register: {{ clients: 2, think: 50ms, mix: {{ put: 1 }} }}]\n\
          faults:\n\
          - {{ at: 500ms, delay: {{ target: n1, by: 1ms, for: 100ms }} }}\n\
          - {{ at: 1500ms, kill: {{ target: all, restart_after: 500ms }} }}\n\

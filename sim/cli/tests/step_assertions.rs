@@ -1,11 +1,14 @@
 //! Whole runs whose steps require or forbid events, and target the leaders of replica groups.
 
+mod evidence;
+mod verdicts;
+
 use crate::{
     empty_runs::Project,
     support::{expect_exit, parse, squall, text},
 };
 use squall_history::{EffectResult, EntryKind, History, NodeId, Observation, Party, Role};
-use squall_judge::{Verdict, check_history};
+use squall_judge::{Verdict, broken_expectations, check_history, held_expectations};
 use squall_run::{Pack, run};
 use squall_scenario::plan;
 use std::{collections::BTreeMap, fs, sync::Arc};
@@ -88,7 +91,6 @@ fn an_event_is_forbidden_only_until_the_end_of_its_step() {
 
 #[test]
 fn an_assertion_without_its_situation_is_neither_valid_nor_invalid() {
-    let held = "require: write-acknowledged";
     for (steps, keys) in [
         (
             "{ when: leader-changed, timeout: 100ms }, require: write-acknowledged",
@@ -117,11 +119,12 @@ fn an_assertion_without_its_situation_is_neither_valid_nor_invalid() {
             "",
         ),
     ] {
-        assert_eq!(
-            outcome(&format!("{held}, {steps}"), keys),
-            "untested",
-            "{steps}"
-        );
+        let start = "when: write-acknowledged, { id: held, require: write-acknowledged }";
+        let history = history_of(&format!("steps: [{start}, {steps}]\n{keys}"));
+        assert_eq!(broken_expectations(&history).len(), 0, "{steps}");
+        let held = held_expectations(&history).into_iter();
+        let of_steps = Vec::from_iter(held.filter_map(|expectation| expectation.subject));
+        assert_eq!(of_steps, ["held"], "{steps}");
     }
 }
 
@@ -152,7 +155,7 @@ steps:
 ";
     project.write("s.yaml", text);
     let parts = [
-        "never/missed-leader-changed",
+        "never/missed-leader-changed/elect",
         "the step `elect-1` requires it",
     ];
     project.expect("sweep s.yaml --count 1 --jobs 1", 1, &parts);
@@ -172,7 +175,7 @@ steps:
     project.expect(
         &format!("verify {file} --jobs 1"),
         4,
-        &["reached no verdict"],
+        &["no attempt tested the assertion"],
     );
 }
 

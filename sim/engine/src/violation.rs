@@ -264,7 +264,9 @@ pub(crate) fn has_bug(target: Option<&Target>, result: &RunResult) -> bool {
 /// Returns the part that follows `CHECKER/KIND` in the stable name of a finding, and in its fingerprint.
 fn causes_in(finding: &RunFinding) -> [Option<&str>; 2] {
     let stable = finding.stable_name.as_ref().unwrap_or(&finding.fingerprint);
-    [stable, &finding.fingerprint].map(|name| name.splitn(3, '/').nth(2))
+    // The kind of a forbidden call can have a path, and so a slash.
+    let slashes = finding.kind.matches('/').count();
+    [stable, &finding.fingerprint].map(|name| name.splitn(3 + slashes, '/').nth(2 + slashes))
 }
 
 /// The rule for choosing one of a run's violations.

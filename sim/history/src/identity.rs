@@ -25,6 +25,8 @@ pub enum Subject {
     Endpoint(String),
     /// The part of their state in which replicas diverge, such as `keys`.
     State(String),
+    /// The step or the limits that distinguish an [assertion of a scenario](crate::Expectation).
+    Expectation(String),
     /// A program with this error message. Fingerprints hash its words, so any text that Squall
     /// supplies for a silent program is a stored format, and cannot be reworded.
     Error(String),
@@ -104,6 +106,7 @@ impl fmt::Display for Identity {
         | Subject::Invariant(text)
         | Subject::Endpoint(text)
         | Subject::State(text)
+        | Subject::Expectation(text)
         | Subject::Error(text)) = &self.subject;
         f.write_str(text)?;
         for (label, part) in [(CAUSE, &self.cause), (FUNCTION, &self.function)] {

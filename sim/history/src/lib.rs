@@ -43,6 +43,7 @@ mod entry;
 mod error_level;
 mod event;
 mod execution;
+mod expectation;
 mod file_calls;
 mod group_role;
 mod identity;
@@ -55,6 +56,7 @@ mod node_event;
 mod notice;
 mod notices;
 mod observe;
+mod omission;
 mod outcome;
 mod ownership;
 mod payload;
@@ -89,6 +91,7 @@ pub use execution::{
     Conclusion, ExecutionRecord, ExecutionStatus, ExperimentResult, FailedTest, OutageSign, Period,
     Reply, Ruling, SlowResponses, Variation,
 };
+pub use expectation::{Expectation, MISSED_PREFIX, NEVER, REQUEST_SUCCEEDED};
 pub use file_calls::{Access as FileAccess, FileCallRecord};
 pub use group_role::{GroupRole, ReplicaGroup};
 pub use identity::{Identity, Subject};
@@ -110,6 +113,7 @@ pub use notices::{
 pub use observe::{
     BootData, DiskHealth, EffectiveMembership, FileLoss, LogEntryMeta, Observation, Role,
 };
+pub use omission::{Omission, Remedy};
 pub use outcome::{Failure, OpResponse, Outcome};
 pub use ownership::Ownership;
 pub use payload::{Op, OpRequest, Output, Payload, StreamEvent, Untyped, abbreviate};

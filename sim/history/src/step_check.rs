@@ -15,7 +15,7 @@ pub struct StepCheck {
     pub stage: CheckStage,
 }
 
-/// The stages of a [`StepCheck`]. A required event has one, and a forbidden event two.
+/// The stages of a [`StepCheck`]. A required event has one, and the other assertions two.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum CheckStage {
@@ -30,6 +30,15 @@ pub enum CheckStage {
     },
     /// The event is no longer forbidden.
     Allowed,
+    /// The step has fired a request that must fail.
+    Requested,
+    /// That request was rejected, or timed out.
+    RequestFailed,
+    /// That request has had its effect.
+    RequestSucceeded {
+        /// The time at which that was known.
+        at: SimTime,
+    },
 }
 
 /// The facts about a required event that did not occur in time.
@@ -57,6 +66,11 @@ impl fmt::Display for StepCheck {
             CheckStage::Missed(_) => write!(f, "lacks `{event}`, which the step {step} requires"),
             CheckStage::Forbidden { .. } => write!(f, "forbids `{event}` from the step {step} on"),
             CheckStage::Allowed => write!(f, "allows `{event}` again after the step {step}"),
+            CheckStage::Requested => write!(f, "expects the request of the step {step} to fail"),
+            CheckStage::RequestFailed => write!(f, "has a failed request in the step {step}"),
+            CheckStage::RequestSucceeded { .. } => {
+                write!(f, "has a successful request in the step {step}")
+            }
         }
     }
 }

@@ -101,7 +101,7 @@ impl Finding {
     pub fn is_named_property(&self) -> bool {
         matches!(
             self.subject,
-            Some(Subject::Assertion(_) | Subject::Invariant(_))
+            Some(Subject::Assertion(_) | Subject::Invariant(_) | Subject::Expectation(_))
         )
     }
 }

@@ -94,7 +94,7 @@ pub use liveness::{
 pub use log_index_map::LogIndexMap;
 pub use model::{check_linearizable, check_linearizable_with, without_minimization};
 pub use named_model::check_with_model;
-pub use never::{LEADER_UNSEEN, MISSED_PREFIX, NEVER};
+pub use never::{LEADER_UNSEEN, broken_expectations, held_expectations};
 pub use no_panic::{NO_PANIC, finding_of, findings, program_findings, row_of, rows, rule_of};
 pub use no_workload::{CHECK_PASSED, NO_WORKLOAD, TEST_EMPTY, TEST_PASSED};
 pub use quorum::{
@@ -109,9 +109,10 @@ pub use results::{CheckResults, check_history};
 pub use scans::{acknowledged_writes, error_level};
 pub use sink::Sink;
 pub use slack::{DEADLINE_SLACK, time_until};
+pub use squall_history::{MISSED_PREFIX, NEVER};
 pub use stall::{
     FAULTS_ABANDONED, FAULTS_HELD, RESTART_DID_NOT_HELP, RESTART_HELPED, nodes_with_disk_errors,
 };
 pub use symptom::{Symptom, SymptomKind, symptom_of, symptom_of_model, symptom_of_operation};
-pub use tolerance::{CURABLE, LOST_TOLERANCE, describe_lost_tolerance};
+pub use tolerance::{CURABLE, LOST_TOLERANCE, NOT_TOLERATED, describe_lost_tolerance};
 pub use verdict::{Blame, Verdict, VerdictKind, Witness, worst_verdict};

@@ -14,7 +14,8 @@ mod rule_tests;
 mod test_results;
 
 use crate::{
-    Checker, Verdict, Witness, finding::Finding, replicas_equal, sink::Sink, symptom::symptom_of,
+    Checker, Verdict, Witness, finding::Finding, never, replicas_equal, sink::Sink,
+    symptom::symptom_of,
 };
 use rule::{Evidence, Rule};
 use squall_history::{Entry, EntryKind, Identity, IncidentKind, View};
@@ -75,6 +76,9 @@ pub fn finding_of(checker: &'static str, witness: &Witness, history: &[Entry]) -
     let plain = Finding::new(checker, witness.clone());
     if checker == replicas_equal::CHECKER.name {
         let subject = replicas_equal::subject(witness, history);
+        return Finding { subject, ..plain };
+    } else if checker == never::CHECKER.name {
+        let subject = never::subject(witness, history);
         return Finding { subject, ..plain };
     } else if checker != NO_PANIC {
         let symptom = symptom_of(checker, witness, history);

@@ -107,6 +107,7 @@ fn of_parts(subject: &Subject, underlying: &Option<String>, function: &Option<St
         Subject::Assertion(message) => of_assertion(message),
         Subject::Check(check) | Subject::Invariant(check) => name(check, "-_"),
         Subject::State(part) => name(part, "-_"),
+        Subject::Expectation(subject) => name(subject, "-_."),
         Subject::Command(command) => name(command, "-_./"),
         Subject::Endpoint(endpoint) => of_assertion(endpoint),
         Subject::Error(message) => of_error(message),
@@ -133,9 +134,11 @@ pub(crate) fn is_assertion(checker: &str, kind: &str) -> bool {
     checker == NO_PANIC && kind == IncidentKind::Assertion.name()
 }
 
-/// Like [`is_assertion`], but also true for an invariant.
+/// Like [`is_assertion`], but also true for an invariant, and for an assertion of a scenario.
 pub(crate) fn is_named_property(checker: &str, kind: &str) -> bool {
-    is_assertion(checker, kind) || (checker == NO_PANIC && kind == IncidentKind::Invariant.name())
+    checker == squall_judge::NEVER
+        || is_assertion(checker, kind)
+        || (checker == NO_PANIC && kind == IncidentKind::Invariant.name())
 }
 
 /// The start of the fingerprint of a failed check.

@@ -407,6 +407,7 @@ impl FailureSummary {
                 if self
                     .violations
                     .iter()
+                    .filter(|it| it.checker == squall_judge::NO_PANIC)
                     .any(|it| is_named_property(&it.checker, &it.kind) && !it.has(fingerprint)) =>
             {
                 return vec![];

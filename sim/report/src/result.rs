@@ -2,13 +2,15 @@
 
 pub(crate) mod claims;
 pub(crate) mod examined;
+mod expectations;
 mod former;
 mod line;
+mod omissions;
 mod stored;
 
 use crate::{
     BinaryDetails, CanaryResult, Provenance, RECORD_FORMAT, RunReport, RunStatus, TestResult,
-    basis::{Late, TestCounts, late_of, tests_of, unchecked_reasons, untolerated_loss},
+    basis::{Late, TestCounts, has_survived_loss, late_of, omissions, tests_of, untolerated_loss},
     binaries::system_label,
     bugs::Cause,
     cause,
@@ -25,7 +27,7 @@ use squall_history::{
     Entry, ErrorLine, IncidentKind, Latency, NodeId, OpCounts, Recovery, Subject, log_summary,
 };
 use squall_judge::{
-    EARLY_FAULTS, EMPTY_RUN, Finding, Symptom, Verdict, finding_of, row_of,
+    EARLY_FAULTS, EMPTY_RUN, Finding, NEVER, Symptom, Verdict, finding_of, row_of,
     stored::read_fingerprints,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -280,6 +282,9 @@ pub struct RunResult {
     /// For each command, the first tests that all of its passing executions have skipped.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) skipped_tests: BTreeMap<String, Vec<String>>,
+    /// The calls of the nodes that failed only because Squall lacks them, with their errors.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) refused_calls: BTreeSet<String>,
     /// The endpoints of a pair or a cut that has passed.
     #[serde(default, skip_serializing_if = "Endpoints::is_empty")]
     pub(crate) endpoints: Endpoints,
@@ -405,6 +410,7 @@ impl RunResult {
             notes: BTreeMap::new(),
             tests: BTreeMap::new(),
             skipped_tests: BTreeMap::new(),
+            refused_calls: BTreeSet::new(),
             late_s: BTreeMap::new(),
             endpoints: Endpoints::default(),
             untolerated_loss: vec![],
@@ -489,6 +495,7 @@ impl RunResult {
             claims,
             error_lines: logs.errors,
             skipped_tests: logs.skipped_tests,
+            refused_calls: logs.refused_calls,
             canary: report.canary.as_deref().map(|checker| CanaryResult {
                 checker: checker.to_string(),
                 caught: report.violated().contains(&checker),
@@ -515,9 +522,11 @@ impl RunResult {
             recovery: facts.recovery.clone(),
             ..result
         };
-        for (checker, reason) in unchecked_reasons(history) {
-            result.note_gap(&checker, reason);
+        omissions(history).for_each(|omission| result.omit(omission.clone()));
+        if has_survived_loss(history) {
+            result.hold_claim(squall_history::claims::TOLERANCE);
         }
+        result.note_expectations(history);
         result.settle_claims();
         result
     }
@@ -600,7 +609,10 @@ impl RunResult {
 
     pub(crate) fn add_later(&mut self, mut finding: RunFinding) {
         (finding.label, finding.is_later) = (finding.fingerprint.clone(), true);
-        if finding.subject.is_none() {
+        if finding.checker == NEVER && self.violations().any(|it| it.summary == finding.summary) {
+            // Every result has the first violation of each assertion.
+            return;
+        } else if matches!(finding.subject, None | Some(Subject::Expectation(_))) {
             // A known failure may be narrowed by keys and values, so each summary is stored.
             let cause = cause::of_summary(&finding.summary);
             finding.label += &format!("/{cause}/{}", self.findings.len());

@@ -3,6 +3,7 @@
 pub(crate) mod attempts;
 pub(crate) mod commands;
 pub(crate) mod director;
+mod failing_requests;
 pub(crate) mod forbidden_events;
 pub(crate) mod no_workload;
 pub(crate) mod setup;

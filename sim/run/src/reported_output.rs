@@ -43,6 +43,23 @@ impl Reporter {
         forbidden.any(|event| NodeEvent::base(event).name() == name)
     }
 
+    /// Declares that a line reports the event `name`. Returns whether the run needs evidence that a
+    /// program can print that line, and has none so far.
+    pub fn needs_line(&self, name: &str) -> bool {
+        // The setup phase does not know the steps that follow it.
+        let may_be_forbidden = self.context.plan.whole.get().is_none() || self.forbids(name);
+        let recorder = &self.context.recorder;
+        if may_be_forbidden {
+            recorder.note_printable(name, false);
+        }
+        recorder.is_printable(name) == Some(false)
+    }
+
+    /// Notes that the program has the words of the line that reports the event `name`.
+    pub fn report_printable(&self, name: &str) {
+        self.context.recorder.note_printable(name, true);
+    }
+
     /// Replaces what the lines without a newline report. It is recorded when the node stops or the run
     /// ends, and is ignored if the process has been killed.
     pub fn report_unfinished(&self, observations: Vec<Observation>) {

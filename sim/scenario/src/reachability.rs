@@ -43,6 +43,8 @@ struct Reachability {
     is_plan: bool,
     /// Whether the swarm has `aimed` sequences.
     is_aimed: bool,
+    /// Whether the swarm draws the number of nodes.
+    may_resize: bool,
 }
 
 impl Reachability {
@@ -55,6 +57,8 @@ impl Reachability {
         possible.kinds.extend(crashes.chain(scenario.swarm_kinds()));
         possible.bugs |= scenario.sensitivity.is_some();
         possible.is_aimed = scenario.swarm_shape.aimed.is_some();
+        possible.may_resize =
+            (scenario.swarm.iter()).any(|swarm| swarm.vary.0.contains(&Vary::Size));
         possible
     }
 
@@ -85,6 +89,7 @@ impl Reachability {
                 || (is_plan && scenario.profile.binary.is_some()),
             is_plan,
             is_aimed: false,
+            may_resize: false,
         }
     }
 
@@ -237,6 +242,12 @@ impl Reachability {
         if event == Event::StepsCompleted && scenario.steps().is_empty() {
             return Some("the scenario has no `steps`");
         }
+        if !self.is_plan && is_of_other_group(event, self.sharded) {
+            return Some(
+                "only group 0 reports its elections, votes and entries. For another group, select an \
+                 acknowledgement or a message",
+            );
+        }
         let Some(filter) = CallFilter::of(event) else {
             let on = NodeEvent::of(event).map(|node_event| node_event.on);
             let has_only_commands = scenario.command_clients().len() == scenario.clients() as usize;
@@ -273,6 +284,28 @@ impl Reachability {
             }
             _ => (self.why_nobody(scenario, filter.on))
                 .or(self.why_nobody(scenario, filter.receiving_role())),
+        }
+    }
+
+    /// Returns the reason why the `on` or the `to` of `event` names a node that no run has.
+    fn why_absent(&self, scenario: &Spec, event: Event) -> Option<&'static str> {
+        let largest = *scenario.cluster.nodes.0.iter().max()?;
+        let filter = CallFilter::of(event);
+        let on = NodeEvent::of(event).map(|selected| selected.on);
+        let mut named = filter.map_or(vec![], |filter| filter.to.clone());
+        let on = on.or(filter.and_then(|filter| filter.on));
+        match on {
+            Some(Callers::Node(node)) => named.push(node),
+            Some(Callers::Nodes(nodes)) => named.extend(nodes),
+            _ => {}
+        }
+        if self.is_plan || self.may_resize || self.changes_members() {
+            None
+        } else if on == Some(Callers::Followers) && largest == 1 {
+            Some("a single node has no followers")
+        } else {
+            let is_absent = named.iter().any(|node| node.0 > largest);
+            is_absent.then_some("it names a node that the cluster does not have")
         }
     }
 
@@ -318,6 +351,27 @@ impl Reachability {
             _ => None,
         }
     }
+}
+
+/// Returns whether `event` exists only for the first replica group, but selects its nodes by their role
+/// in another. It would then be about the first group, in spite of what it says.
+fn is_of_other_group(event: Event, is_sharded: bool) -> bool {
+    const OF_FIRST_GROUP: [Event; 9] = [
+        Event::ElectionStarted,
+        Event::EntryAppended,
+        Event::EntryCommitted,
+        Event::LeaderChanged,
+        Event::LeaderDeposed,
+        Event::LeaderElected,
+        Event::MembershipProposed,
+        Event::MembershipTruncated,
+        Event::VoteGranted,
+    ];
+    NodeEvent::of(event).is_some_and(|selected| {
+        let is_other =
+            matches!(selected.on, Callers::InGroup(role) if role.group() != ReplicaGroup::FIRST);
+        is_sharded && is_other && OF_FIRST_GROUP.contains(&selected.event)
+    })
 }
 
 /// Returns whether the cluster has more than one replica group.
@@ -421,7 +475,9 @@ impl ScenarioFile {
     /// in this scenario.
     pub(crate) fn why_never(&self) -> impl Fn(Event) -> Option<&'static str> {
         let possible = Reachability::of(self);
-        move |event| possible.why_never_triggered(self, event)
+        move |event| {
+            (possible.why_never_triggered(self, event)).or(possible.why_absent(self, event))
+        }
     }
 
     /// Like [`Self::why_never`], for an event on which a verdict depends.
@@ -434,6 +490,7 @@ impl ScenarioFile {
         move |event| {
             possible
                 .why_never_triggered(self, event)
+                .or(possible.why_absent(self, event))
                 .or(why_too_long(event))
         }
     }
@@ -664,6 +721,7 @@ pub(crate) fn check_reachability(
     {
         if let Some(reason) = possible
             .why_never_triggered(scenario, *event)
+            .or(possible.why_absent(scenario, *event))
             .or(why_too_long(*event))
         {
             let what = format!("`{}` can never happen here", event.name());

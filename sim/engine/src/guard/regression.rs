@@ -8,6 +8,7 @@
 //! eight.
 
 pub(crate) mod evidence;
+mod expectations;
 pub(crate) mod header;
 pub(crate) mod nearby;
 pub(crate) mod survey;
@@ -87,10 +88,11 @@ pub(crate) fn variations(plan: &Plan, regression: &Regression) -> Option<Variati
 }
 
 /// Returns the checker that must reach a verdict to show that the bug is gone. Assertions and crashes
-/// count even without theirs.
+/// count even without theirs, and each assertion of the plan has its own.
 pub(crate) fn guarding_checker(regression: &Regression) -> Option<&str> {
     let (checker, _) = regression.violation.as_deref()?.split_once('/')?;
-    Some(checker).filter(|checker| *checker != "no-panic")
+    let has_own_verdict = checker == "no-panic" || expectations::violation(regression).is_some();
+    (!has_own_verdict).then_some(checker)
 }
 
 /// Returns true if the faults that the bug needs all took effect in `run`, and its check examined the result.
@@ -99,6 +101,7 @@ pub(crate) fn has_situation(plan: &Plan, regression: &Regression, run: &RunResul
     let took_effect = |id: &String| has_occurred(plan, run, id);
     !run.is_empty_run()
         && guarding_checker(regression).is_none_or(|checker| run.has_tested(checker))
+        && expectations::why_untested(plan, regression, std::slice::from_ref(run)).is_none()
         && evidence::why_untested(regression, std::slice::from_ref(run)).is_none()
         && match &regression.faults {
             Some(required) => required.iter().all(took_effect),
@@ -280,6 +283,9 @@ pub fn why_untested(
              workload or the property that it checks",
             plural(attempts.len(), "timing")
         ));
+    }
+    if let Some(reason) = expectations::why_untested(plan, regression, attempts) {
+        return Some(reason);
     }
     if let Some(reason) = evidence::why_untested(regression, attempts) {
         return Some(reason);

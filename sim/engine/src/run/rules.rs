@@ -49,6 +49,9 @@ fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
             "After the faults end, a cluster must again survive the loss of a node, if it does so \
              without faults."
         }
+        ("liveness", "not-tolerated") => {
+            "A cluster must serve writes without as many nodes as `tolerates` states."
+        }
         ("never", "dropped-request") => {
             "The system file guarantees that a graceful restart drops no request."
         }
@@ -64,6 +67,9 @@ fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
         }
         ("never", _) if kind.starts_with(MISSED_PREFIX) => {
             "An event that a step lists under `require` must occur within the step's timeout."
+        }
+        ("never", "request-succeeded") => {
+            "The request of a step with `fails` must be rejected or time out."
         }
         ("never", _) => "An event that the scenario lists under `never` must not occur.",
         (NO_PANIC, _) => rule_of(kind)?,

@@ -17,6 +17,7 @@ pub(crate) mod invariants;
 pub(crate) mod launch;
 pub(crate) mod node;
 mod placeholders;
+mod printable;
 pub(crate) mod programs;
 pub(crate) mod progress;
 pub(crate) mod python_installation;
@@ -178,7 +179,8 @@ impl Nodes for BinaryNodes {
         let mut profile = Profile::new(capabilities, Some(Arc::new(self.limits.clone())));
         let document = &self.launcher.document;
         (profile.failover, profile.framing) = (document.failover, document.framing);
-        profile.tolerance = document.tolerates;
+        profile.tolerance = document.tolerates.unwrap_or(profile.tolerance);
+        profile.states_tolerance = document.tolerates.is_some();
         for (name, role) in &document.nodes.0 {
             let own = role.tolerates.map(|it| (name.clone(), it));
             profile.role_tolerance.extend(own);
@@ -340,6 +342,8 @@ fn limits(
     limits.test_stall = document.test.as_ref().map(|test| test.max_stall);
     limits.starts_test_early = starts_early(document);
     limits.guarantees = document.guarantees.to_guarantees();
+    let accepted = document.allow_untested.0.iter();
+    limits.allow_untested = accepted.map(|name| name.0.clone()).collect();
     let invariants = document.invariants.0.iter();
     limits.invariants = Vec::from_iter(invariants.map(|(name, invariant)| DeclaredInvariant {
         name: name.clone(),

@@ -3,6 +3,7 @@
 use super::{Extent, Place, Signature, rules::MISSED_WRITE};
 use crate::result::{FindingClass, RunFinding, RunResult};
 use sha2::{Digest, Sha256};
+use squall_history::Expectation;
 use squall_judge::{Finding, SymptomKind};
 
 /// The identity of a bug. It depends on one run only, so that merged shards have the same bugs as
@@ -88,11 +89,12 @@ fn family(symptom: SymptomKind) -> Option<&'static str> {
     })
 }
 
-/// Returns `manifestation` as releases up to 0c36d01e wrote it, without the state of a divergence.
+/// Returns `manifestation` as earlier releases wrote it: without the state of a divergence, and without
+/// the step of an assertion.
 pub(super) fn without_state(manifestation: &str) -> &str {
     match manifestation.match_indices('/').nth(1) {
         Some((end, _)) if manifestation.starts_with("replicas-equal/") => &manifestation[..end],
-        Some(_) | None => manifestation,
+        Some(_) | None => Expectation::without_subject(manifestation),
     }
 }
 

@@ -1,6 +1,7 @@
 //! Counts the calls that faults wait for. This happens in the calling task, so a trigger does not
 //! affect the run until it fires.
 
+mod evidence;
 mod listeners;
 
 pub(crate) use listeners::CALL_HEARD;
@@ -310,6 +311,11 @@ impl CallTriggers {
     /// Holds the callers at `event` from now on, if it represents calls, because a step waits for it.
     pub(crate) fn hold_at(&self, event: Option<Event>) {
         self.lock().listeners.awaited = event;
+    }
+
+    /// Returns the reason to doubt that the forbidden call `event` matches anything, if there is one.
+    pub(crate) fn why_unmatchable(&self, event: Event) -> Option<String> {
+        self.lock().listeners.missing.get(&event)?.describe()
     }
 
     /// Removes and returns the calls that may end faults or start a step.

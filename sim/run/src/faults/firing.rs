@@ -28,7 +28,7 @@
 //! ```
 
 mod assertions;
-mod attempts;
+pub(crate) mod attempts;
 mod endings;
 mod orders;
 mod steps;

@@ -330,7 +330,7 @@ impl Director {
             let deadline = || healer.recovery_deadline(healed);
             let finish = no_workload::finish(&self.interpreter, self.commands(), deadline);
             with_background(finish, self.note_late_starts(healer, healed)).await;
-            forbidden_events::conclude(context);
+            forbidden_events::conclude(context, &self.calls);
             return loss::skip_losses(&self.interpreter);
         }
         let mut deadline = healer.recovery_deadline(healed);
@@ -442,7 +442,7 @@ impl Director {
         commands::run_checks(context, membership, driver.has_recovered()).await;
         let times = [healer.recovery_due(healed), deadline];
         test_error_level(&self.interpreter, &self.pack, &driver, times).await;
-        forbidden_events::conclude(context);
+        forbidden_events::conclude(context, &self.calls);
         if self.survey.is_none() {
             let has_stragglers = replicas == Replicas::Straggling;
             loss::try_losses(&self.interpreter, &self.pack, &driver, has_stragglers).await;

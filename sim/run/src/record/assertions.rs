@@ -50,6 +50,12 @@ impl Assertions {
         known.0 = known.0 | Facts::AWAITED;
     }
 
+    /// Returns whether a program has declared or sent the awaited `message`.
+    pub(crate) fn knows(&self, message: &str) -> bool {
+        let known = self.summary.properties.get(message);
+        known.is_some_and(|property| property.0 != Facts::AWAITED)
+    }
+
     fn merge(&mut self, message: &str, new: &Property) -> bool {
         let all = &mut self.summary.properties;
         let known = all.get(message).map(|it| it.0);

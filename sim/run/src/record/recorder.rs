@@ -62,8 +62,13 @@ struct RecorderState {
     error_lines: ErrorLines,
     node_errors: BTreeMap<NodeId, String>,
     skipped_tests: SkippedTests,
+    refused_calls: BTreeSet<String>,
+    /// The names of the omissions that the nodes have reported.
+    omissions: BTreeSet<String>,
     /// The observations that each node's unfinished lines report, unless they are continued.
     unfinished: BTreeMap<NodeId, Vec<Observation>>,
+    /// See [`Recorder::note_printable`].
+    printable: BTreeMap<String, bool>,
     /// The tests that have passed, by command.
     passed_tests: BTreeMap<String, BTreeSet<String>>,
     inferred: Option<InferredLeader>,
@@ -134,6 +139,19 @@ impl Watcher for Recorder {
         self.record((at, any_cut), notice.into());
     }
 
+    fn refused(&self, call: &str) {
+        self.lock().refused_calls.insert(call.to_string());
+    }
+
+    fn omitted(&self, t: SimTime, omission: squall_history::Omission) {
+        let mut state = self.lock();
+        // It counts even while the recorder is muted, and no run ends differently for it.
+        if !state.stopped && state.omissions.insert(omission.name.clone()) {
+            let what = Notice::Unchecked(omission).into();
+            state.history.push(Entry { t, what });
+        }
+    }
+
     fn gave_up(&self, host: HostId) {
         let mut state = self.lock();
         state.fault_exits.push_back(host);
@@ -199,7 +217,10 @@ impl Recorder {
             error_lines: ErrorLines::default(),
             node_errors: BTreeMap::new(),
             skipped_tests: SkippedTests::default(),
+            refused_calls: BTreeSet::new(),
+            omissions: BTreeSet::new(),
             unfinished: BTreeMap::new(),
+            printable: BTreeMap::new(),
             passed_tests: BTreeMap::new(),
             inferred: None,
             watched: None,
@@ -347,14 +368,31 @@ impl Recorder {
         }
     }
 
-    /// Returns the operations of `send` faults so far, if the plan names `send-acknowledged`.
-    pub(crate) fn sent_operations(&self) -> BTreeSet<OpId> {
+    /// Returns whether `op` is that of a `send` fault, if the plan names `send-acknowledged`.
+    pub(crate) fn was_sent(&self, op: OpId) -> bool {
         let state = self.lock();
-        let all = state
-            .watched
-            .iter()
-            .flat_map(|watched| &watched.acknowledgements);
-        all.flat_map(|all| &all.sent).copied().collect()
+        let watched = state.watched.as_ref();
+        let all = watched.and_then(|watched| watched.acknowledgements.as_ref());
+        all.is_some_and(|all| all.sent.contains(&op))
+    }
+
+    /// Returns whether `as` has given this name to a node, if the plan selects nodes by name.
+    pub(crate) fn has_named_node(&self, name: &str) -> bool {
+        let state = self.lock();
+        let watched = state.watched.as_ref();
+        let hosts = watched.and_then(|watched| watched.names.get(name));
+        hosts.is_some_and(|hosts| hosts.iter().any(|host| matches!(host, Party::Node(_))))
+    }
+
+    /// Notes whether a program has the words of the line that reports the event `name`. One that has
+    /// them is enough.
+    pub(crate) fn note_printable(&self, name: &str, has_words: bool) {
+        *self.lock().printable.entry(name.to_string()).or_default() |= has_words;
+    }
+
+    /// Returns what [`Self::note_printable`] has noted, or `None` if the event is not that of a line.
+    pub(crate) fn is_printable(&self, name: &str) -> Option<bool> {
+        self.lock().printable.get(name).copied()
     }
 
     /// Returns whether `node` is now one of the nodes `on`.
@@ -713,6 +751,7 @@ impl RecorderState {
             errors: self.error_lines.take(),
             node_errors: std::mem::take(&mut self.node_errors),
             skipped_tests: self.skipped_tests.take(),
+            refused_calls: std::mem::take(&mut self.refused_calls),
             passed_tests: std::mem::take(&mut self.passed_tests),
             readings: self.invariants.take_readings(),
         };

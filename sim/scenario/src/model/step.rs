@@ -43,6 +43,8 @@ pub struct Step {
     pub bind: Option<String>,
     /// The events that are forbidden from when the step has fired until a later one ends it.
     pub never: Vec<Never>,
+    /// Whether the request of its fault must be rejected or time out.
+    pub fails: bool,
 }
 
 impl Step {
@@ -57,12 +59,13 @@ impl Step {
             ends: vec![],
             bind: None,
             never: vec![],
+            fails: false,
         }
     }
 
-    /// Returns whether the step requires or forbids an event.
+    /// Returns whether the step requires or forbids an event, or expects its request to fail.
     pub fn asserts(&self) -> bool {
-        self.is_required || !self.never.is_empty()
+        self.is_required || self.fails || !self.never.is_empty()
     }
 
     /// Returns the events that the step forbids.

@@ -93,6 +93,7 @@ impl<'p> PlanIndex<'p> {
                 let default = plan.profile().allowed_params().values(name).first();
                 plan.params().get(name).or(default) == Some(value)
             }
+            Evidence::Drawn => !plan.faults_that_use(&requirement.name).is_empty(),
             Evidence::Nodes(nodes) => plan.nodes() == *nodes,
             // Short runs omit it.
             Evidence::VerdictAfterFault(_) if requirement.name == "quorum-writes" => {

@@ -170,6 +170,7 @@ pub(super) fn with_steps_joined(plan: &WrittenPlan) -> WrittenPlan {
             after: Span::fixed(last.after.min + step.after.min),
             ends: [last.ends, step.ends.clone()].concat(),
             never: step.never.clone(),
+            fails: step.fails,
             ..last
         });
     }

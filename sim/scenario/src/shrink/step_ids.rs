@@ -19,7 +19,8 @@ fn ends_in_number(name: &str) -> bool {
 
 /// Returns the plan with plain ids. This does not change its run.
 ///
-/// A step keeps a name if the scenario gave it one, or if another step ends it. The rounds of each name
+/// A step keeps a name if the scenario gave it one, or if another step ends it. So does one with an
+/// assertion, whose fingerprint has that name. The rounds of each name
 /// are numbered from 1, and a single one has no number.
 pub fn with_plain_ids(plan: Plan) -> Plan {
     // The choice of a process depends on the id of its fault, and so does the damage to a test's disk.
@@ -34,7 +35,7 @@ pub fn with_plain_ids(plan: Plan) -> Plan {
     let ended = BTreeSet::from_iter(steps.iter().flat_map(|step| &step.ends));
     let names = Vec::from_iter(steps.iter().map(|step| {
         let kind = kinds.get(&step.id).copied();
-        if is_generated(step, kind) {
+        if is_generated(step, kind) && !step.asserts() {
             ended.contains(&step.id).then(|| kind.unwrap_or("never"))
         } else {
             Some(step.name())
@@ -48,6 +49,7 @@ pub fn with_plain_ids(plan: Plan) -> Plan {
     let mut ids = BTreeMap::new();
     for ((step, name), position) in steps.iter().zip(&names).zip(1..) {
         let id = match name {
+            None if totals.contains_key(&*default_id(position)) => format!("unnamed{position}"),
             None => default_id(position),
             // A name such as `heal-1` would be read as a round of `heal`.
             Some(name) if totals[name] == 1 && !ends_in_number(name) => name.to_string(),

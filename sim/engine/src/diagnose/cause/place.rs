@@ -144,8 +144,10 @@ fn own_place(target: &Target) -> Option<Place> {
     }
     if has_only_name.contains(&&*target.violation.kind) {
         target.test.clone().map(Place::Test)
-    } else if Place::is_corruption(&target.violation.checker) {
-        // The state that differs names no code.
+    } else if Place::is_corruption(&target.violation.checker)
+        || target.violation.checker == squall_judge::NEVER
+    {
+        // Neither the state that differs nor the step of an assertion names any code.
         None
     } else {
         target.cause.as_ref().map(|_| Place::Error)

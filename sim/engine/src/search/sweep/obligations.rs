@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use squall_history::{
-    EffectChange, EffectResult, Entry, EntryKind, Notice, RunStats,
+    CheckStage, EffectChange, EffectResult, Entry, EntryKind, Notice, RunStats,
     calls::parse_trigger,
     claims::{CUTS, FAULTS, UNSEEN_RESTARTS_UNTESTED},
 };
@@ -34,6 +34,8 @@ pub struct FaultOutcomes {
     triggered: BTreeSet<String>,
     /// The reason for each fault or step that was due, but has tested nothing.
     shortfalls: BTreeMap<String, String>,
+    /// The steps that have missed the event which they require.
+    violated: BTreeSet<String>,
     /// The step in or before which the faults have ended.
     unfinished: Option<String>,
 }
@@ -54,6 +56,13 @@ impl FaultOutcomes {
                 }
                 EntryKind::Notice(notice) => match &**notice {
                     Notice::Unnoticed { faults } => unnoticed = faults,
+                    Notice::Step(check) if matches!(check.stage, CheckStage::Missed(_)) => {
+                        outcomes.violated.insert(check.step.clone());
+                    }
+                    // Its failure is the effect that the step intends.
+                    Notice::Step(check) if check.stage == CheckStage::RequestFailed => {
+                        outcomes.tested.insert(check.step.clone());
+                    }
                     Notice::Unfinished { step } => outcomes.unfinished = Some(step.clone()),
                     _ => {}
                 },
@@ -96,6 +105,7 @@ impl FaultOutcomes {
 
 /// The faults and steps of one run, indexed by their ids.
 struct Review<'r> {
+    plan: &'r Plan,
     index: PlanIndex<'r>,
     outcomes: &'r FaultOutcomes,
     tested: BTreeSet<&'r str>,
@@ -110,6 +120,7 @@ impl<'r> Review<'r> {
         let steps = plan.steps().into_iter().enumerate();
         let faults = plan.planned_faults().iter().enumerate();
         Review {
+            plan,
             index: plan.index(),
             outcomes,
             tested: outcomes.tested_in(result),
@@ -200,12 +211,9 @@ fn why_ineffective(change: &EffectChange, result: EffectResult) -> Option<String
 /// Checks are not decided here, because they settle their own claims.
 fn shortfall(requirement: &Requirement, review: &Review<'_>, result: &RunResult) -> Option<String> {
     let ids = review.index.occurrences_of(&requirement.name);
-    let mut steps = ids.iter().filter_map(|id| review.steps.get(id));
-    let is_unchecked = steps.any(|(_, step)| step.asserts()) && !result.has_tested(NEVER);
+    let is_violated = ids.iter().any(|id| review.outcomes.violated.contains(*id));
     match &requirement.evidence {
-        Evidence::Fault { .. } | Evidence::Step if is_unchecked => {
-            Some("no run has checked all assertions of its steps".to_string())
-        }
+        Evidence::Fault { .. } | Evidence::Step if is_violated => None,
         Evidence::Fault {
             is_unseen: true, ..
         } if result.events.contains_key(UNSEEN_RESTARTS_UNTESTED) => {
@@ -218,6 +226,11 @@ fn shortfall(requirement: &Requirement, review: &Review<'_>, result: &RunResult)
         Evidence::Step => {
             let is_tested = ids.iter().any(|id| review.has_performed(id));
             (!is_tested).then(|| review.reason(ids))
+        }
+        Evidence::Drawn => {
+            let ids = review.plan.faults_that_use(&requirement.name);
+            let is_tested = ids.iter().any(|id| review.tested.contains(id));
+            (!is_tested).then(|| review.reason(&ids))
         }
         Evidence::Event(event) => (!result.events.contains_key(event.name())).then(|| {
             "it never occurred. Check its definition, or add a load or a fault that causes it"
@@ -235,6 +248,24 @@ fn shortfall(requirement: &Requirement, review: &Review<'_>, result: &RunResult)
     }
 }
 
+/// Returns whether this is the requirement `never`, in whose place each assertion has a claim.
+fn stands_for_assertions(requirement: &Requirement, scenario: &Scenario) -> bool {
+    let is_check = matches!(requirement.evidence, Evidence::VerdictAfterFault(_));
+    is_check && requirement.name == NEVER && scenario.has_expectations()
+}
+
+/// Requires the claim of each assertion that `plan` has. A step that no plan has is a gap itself.
+fn require_assertions(result: &mut RunResult, plan: &Plan, lacks_fault: bool) {
+    for name in plan.expectations() {
+        if result.has_held(&name) && result.is_empty_run() {
+            result.note_gap(&name, result.main_reason().to_string());
+        } else if result.has_held(&name) && lacks_fault {
+            result.note_gap(&name, WITHOUT_FAULTS.to_string());
+        }
+        result.require_claim(&name, "the run ended before it was decided");
+    }
+}
+
 /// Adds a claim for each requirement of `scenario`, and the gaps that it accepts, to the `result` of a
 /// run of `plan`.
 pub fn note_claims(
@@ -244,7 +275,10 @@ pub fn note_claims(
     outcomes: &FaultOutcomes,
 ) {
     let requirements = scenario.requirements();
-    let accepted = scenario.accepted_gaps();
+    let mut accepted = scenario.accepted_gaps();
+    if scenario.allows_untested(NEVER) {
+        accepted.extend(plan.expectations());
+    }
     let accepted_names = BTreeSet::from_iter(&accepted);
     let review = Review::new(plan, outcomes, result);
     let requires_fault = requirements.iter().any(|requirement| {
@@ -262,6 +296,10 @@ pub fn note_claims(
     });
     for requirement in checks.into_iter().chain(others) {
         let name = &requirement.name;
+        if stands_for_assertions(requirement, scenario) {
+            require_assertions(result, plan, lacks_fault);
+            continue;
+        }
         let mut reason = String::new();
         match &requirement.evidence {
             // Another run has a better reason, or none has drawn it.
@@ -284,6 +322,11 @@ pub fn note_claims(
         }
         result.require_claim(name, &reason);
     }
+    if scenario.has_obligations() {
+        let omissions = scenario.omissions().into_iter();
+        omissions.for_each(|omission| result.omit(omission));
+        result.require_omissions();
+    }
     result.accept_gaps(accepted);
 }
 
@@ -299,14 +342,16 @@ pub fn first_gap(result: &RunResult, scenario: &Scenario, plan: &Plan) -> Option
     let steps = BTreeSet::from_iter(scenario.steps().into_iter().map(|step| &step.id));
     let is_due = |requirement: &Requirement| match requirement.evidence {
         Evidence::Verdict(_) => requirement.name != CUTS,
-        Evidence::VerdictAfterFault(_) => true,
+        Evidence::VerdictAfterFault(_) => !stands_for_assertions(requirement, scenario),
         Evidence::Fault { .. } | Evidence::Step => {
             let is_choice = steps.contains(&requirement.name);
             !is_choice || index.has_drawn(requirement)
         }
-        Evidence::Event(_) | Evidence::Command(_) | Evidence::Param { .. } | Evidence::Nodes(_) => {
-            false
-        }
+        Evidence::Drawn
+        | Evidence::Event(_)
+        | Evidence::Command(_)
+        | Evidence::Param { .. }
+        | Evidence::Nodes(_) => false,
     };
     let (due, others): (Vec<_>, Vec<_>) = scenario.requirements().into_iter().partition(is_due);
     let due = due.iter().map(|requirement| requirement.name.as_str());

@@ -13,6 +13,7 @@ use crate::{
         incidents::{Host, Monitor},
         invariants::InvariantReader,
         placeholders::Placeholders,
+        printable,
         programs::{RolePrograms, Version},
         progress::{EARLY_EXIT, Progress, abort, describe, describe_unavailable},
         start_order::{await_dependencies, dependent_role},
@@ -222,7 +223,8 @@ impl Launcher {
                 has_checks,
             };
             progress.set_ready();
-            let options = with_selection(progress.options(), &node);
+            let mut options = with_selection(progress.options(), &node);
+            printable::search(&mut options, &program, (kind, &values), &node.reporter);
             let needs_checks = run.run(program, options).await;
             if node.selected_test().is_some() {
                 for call in progress.unavailable.names() {
@@ -234,6 +236,7 @@ impl Launcher {
             return std::future::pending().await;
         }
         let mut options = progress.service_options(kind);
+        printable::search(&mut options, &program, (kind, &values), &node.reporter);
         if self.document.setup.is_some() || self.document.commands().next().is_some() {
             let runner = CommandRunner::beside(&mut options);
             if let Some((check, launch)) = &version.health {

@@ -8,7 +8,7 @@ use crate::{
 };
 use squall_collections::DynSort;
 use squall_history::{Entry, assertion_summary, log_summary};
-use squall_judge::{NO_PANIC, Witness, program_findings, rows};
+use squall_judge::{NEVER, NO_PANIC, Witness, broken_expectations, program_findings, rows};
 
 /// The number of further failures that are listed.
 const LINES_MAX: usize = 10;
@@ -16,7 +16,7 @@ const LINES_MAX: usize = 10;
 pub(super) fn assertion_lines(report: &RunReport, history: &[Entry]) -> String {
     let Some(summary) = assertion_summary(history) else {
         let has_invariants = log_summary(history).is_some_and(|it| it.has_tested_invariant());
-        return if has_invariants {
+        return if has_invariants || report.violated().contains(&NEVER) {
             other_failures(report, history)
         } else {
             String::new()
@@ -36,13 +36,21 @@ pub(super) fn assertion_lines(report: &RunReport, history: &[Entry]) -> String {
     out
 }
 
-/// Lists the failures of programs behind the first one of each row.
+/// Lists the failures of programs, and the scenario's broken assertions, behind the first one of each row.
 fn other_failures(report: &RunReport, history: &[Entry]) -> String {
-    if !report.violated().contains(&NO_PANIC) {
+    let mut all = Vec::new();
+    if report.violated().contains(&NO_PANIC) {
+        all.extend(program_findings(history));
+    }
+    if report.violated().contains(&NEVER) {
+        let broken = broken_expectations(history).into_iter();
+        all.extend(broken.map(|(_, finding)| finding));
+    }
+    if all.is_empty() {
         return String::new();
     }
     let rows = rows(&report.verdicts, history);
-    let (shown, mut all) = (by_time(&rows), program_findings(history));
+    let shown = by_time(&rows);
     all.retain(|it| {
         shown
             .iter()

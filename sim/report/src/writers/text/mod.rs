@@ -17,7 +17,7 @@ use crate::{
     picture::{named_logs_picture, picture},
     plain::{count, flat, printable},
     remarks::Basis,
-    result::{RunResult, claims::WARNINGS},
+    result::RunResult,
     stacks::{StackLimits, format_named_stacks},
     stalls::suspect_stalls,
     symptoms::{symptoms_of, with_symptoms},
@@ -360,12 +360,6 @@ pub(super) fn run_detailed(
     out += &inferred_leaders(history);
     if !details.is_brief {
         out += &executable_lines(&details.environment);
-    }
-    for (_, warning) in WARNINGS
-        .iter()
-        .filter(|(name, _)| r.facts.events.keys().any(|event| event.name() == *name))
-    {
-        writeln!(out, "warning: {warning}").expect(infallible);
     }
     if let Some(replay) = &r.replay {
         out += &super::replay_field::line(replay);

@@ -1,6 +1,6 @@
 //! Follows the calls and the messages that `until`, `sometimes`, `never` or a step names.
 
-use super::{Group, Occurrence};
+use super::{Group, Occurrence, evidence::MissingParts};
 use crate::{context::RunContext, record::watched::Listed};
 use squall_history::{EntryKind, Event, EventKind, Party, calls::CallFilter};
 use squall_scenario::Plan;
@@ -16,6 +16,8 @@ pub(crate) const CALL_HEARD: Event = Event::custom(&EventKind {
 pub(super) struct Listeners {
     groups: BTreeMap<Event, Group>,
     listed: Listed,
+    /// The parts of each forbidden call that the run has not had.
+    pub(super) missing: BTreeMap<Event, MissingParts>,
     endings: BTreeSet<Event>,
     /// The event that the current step waits for.
     pub(super) awaited: Option<Event>,
@@ -34,7 +36,12 @@ impl Listeners {
             .chain(plan.forbidden_events())
             .chain(plan.sometimes.iter().chain(&endings).copied());
         let group = |event| Some((event, Group::new(CallFilter::of(event)?, vec![])));
+        let parts = |event| {
+            let filter = CallFilter::of(event)?;
+            Some((event, MissingParts::of(filter, plan.has_checked_methods())))
+        };
         Listeners {
+            missing: plan.forbidden_events().filter_map(parts).collect(),
             groups: all.filter_map(group).collect(),
             listed: Listed::of(plan),
             endings,
@@ -59,7 +66,11 @@ impl Listeners {
     pub(super) fn hear(&mut self, context: &RunContext, call: &Occurrence<'_>) -> bool {
         let mut is_awaited = false;
         for (&event, group) in &mut self.groups {
-            if !group.matches(context, call, true) {
+            let is_selected = group.matches(context, call, true);
+            if let Some(missing) = self.missing.get_mut(&event) {
+                missing.observe(call, is_selected);
+            }
+            if !is_selected {
                 continue;
             }
             if !context.recorder.has_begun_final_reads() && self.listed.take(event) {

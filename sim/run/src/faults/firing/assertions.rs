@@ -1,26 +1,28 @@
 //! Records what steps require and forbid, for the `never` checker.
 //!
-//! An assertion is written for the situation that the steps before it create. Once a wait has timed
+//! An assertion is written for the situation that the steps before it create. Once a `when` has timed
 //! out or a fault has had no effect, the run is in another, so all assertions from there on are
-//! *void*: they are not checked, and the run says that it has not tested them.
+//! *void*: they are not checked.
+//!
+//! One checked round tests an assertion. For each of the others, the run records an [`Omission`].
 
-use super::attempts::Attempts;
-use crate::{context::RunContext, phases::forbidden_events::is_invisible};
-use squall_history::{CheckStage, Event, Miss, NodeEvent, Notice, OpId, SimTime, StepCheck};
-use squall_judge::NEVER;
+use super::attempts::{Absence, Attempts};
+use crate::{
+    context::RunContext,
+    phases::forbidden_events::{NO_LEADER, is_invisible, why_no_node},
+};
+use squall_history::{
+    CheckStage, Event, Expectation, Miss, Notice, Omission, REQUEST_SUCCEEDED, SimTime, StepCheck,
+};
 use squall_scenario::{Step, StepWait};
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 /// The time for which the faults outlast the last step, so that what is due then can still start.
 pub(super) const LAST_STEP_MARGIN: Duration = Duration::from_millis(1);
 
-/// The most operations that the witness of a miss has.
-const WITNESS_MAX: usize = 3;
-
-const UNATTRIBUTED: &str = "an operation succeeded at an unknown node. Remove `on`";
-
 /// An event that is now forbidden.
 struct Prohibition {
+    expectation: Expectation,
     step: String,
     event: Event,
     since: SimTime,
@@ -28,33 +30,30 @@ struct Prohibition {
 
 pub(super) struct Assertions<'r> {
     context: &'r RunContext,
+    attempts: Attempts,
     prohibitions: Vec<Prohibition>,
     /// The reason why assertions are void, if they are.
     void: Option<String>,
-    /// True once the history says that one was not tested.
-    has_gap: bool,
+    /// For each assertion so far, the reason why its first round was not checked, or `None` once any was.
+    gaps: BTreeMap<Expectation, Option<String>>,
 }
 
 impl<'r> Assertions<'r> {
     pub(super) fn new(context: &'r RunContext) -> Assertions<'r> {
         Assertions {
             context,
+            attempts: Attempts::default(),
             prohibitions: Vec::new(),
             void: None,
-            has_gap: false,
+            gaps: BTreeMap::new(),
         }
-    }
-
-    /// Returns whether the assertions of the next steps count.
-    fn are_in_force(&self) -> bool {
-        self.void.is_none()
     }
 
     /// Makes the current and all later assertions void, for this `reason`.
     pub(super) fn void(&mut self, reason: String) {
-        for Prohibition { step, event, .. } in std::mem::take(&mut self.prohibitions) {
-            self.record(&step, event, CheckStage::Allowed);
-            self.note_gap(&step, &reason);
+        for prohibition in std::mem::take(&mut self.prohibitions) {
+            self.record(&prohibition.step, prohibition.event, CheckStage::Allowed);
+            self.note_gap(prohibition.expectation, &prohibition.step, &reason);
         }
         self.void.get_or_insert(reason);
     }
@@ -63,56 +62,75 @@ impl<'r> Assertions<'r> {
     pub(super) fn meet(&mut self, step: &Step, event: Event) {
         if step.is_required && self.admit(step) {
             self.record(&step.id, event, CheckStage::Met);
+            (self.gaps).insert(Expectation::required(&step.id, event), None);
         }
     }
 
     /// Notes that the wait of `step`, which began at `since`, has timed out after `seen` occurrences.
-    /// `meanwhile` describes what has happened instead.
-    pub(super) fn time_out(&mut self, step: &Step, since: SimTime, seen: u32, meanwhile: String) {
-        if let Some(StepWait { event, count }) = step.wait.filter(|_| step.is_required)
-            && self.admit(step)
-        {
-            match self.evidence_of_miss(event, since) {
-                Ok(attempts) => {
-                    let miss = Miss {
-                        since,
-                        count,
-                        seen,
-                        attempts,
-                        meanwhile,
-                    };
-                    self.record(&step.id, event, CheckStage::Missed(miss));
-                }
-                Err(reason) => self.note_gap(&step.id, &reason),
+    /// `meanwhile` describes what has happened instead. Returns true if that is a violation.
+    pub(super) fn time_out(
+        &mut self,
+        step: &Step,
+        since: SimTime,
+        seen: u32,
+        meanwhile: String,
+    ) -> bool {
+        let Some(StepWait { event, count }) = step.wait.filter(|_| step.is_required) else {
+            return false;
+        };
+        if !self.admit(step) {
+            return false;
+        }
+        let expectation = Expectation::required(&step.id, event);
+        match self.explain_absence(event, since) {
+            Absence::Unserved(attempts) => {
+                let miss = Miss {
+                    since,
+                    count,
+                    seen,
+                    attempts,
+                    meanwhile,
+                };
+                self.record(&step.id, event, CheckStage::Missed(miss));
+                self.gaps.insert(expectation, None);
+                return true;
+            }
+            Absence::Untried(reason) => self.note_gap(expectation, &step.id, &reason),
+            // No other round or seed can show that the service was up in this one.
+            Absence::Unexplained(reason) => {
+                let reason = format!("the wait of `{}` timed out, but {reason}", step.id);
+                self.omit(Omission::lasting(expectation.to_string(), reason));
+                self.gaps.insert(expectation, None);
             }
         }
-        let id = &step.id;
-        self.void(format!(
-            "the wait of `{id}` timed out. Check its event and its `timeout`"
-        ));
-        self.skip(step);
+        false
     }
 
     /// Notes that `step` will not fire. Assertions must be void by then.
     pub(super) fn skip(&mut self, step: &Step) {
-        if step.asserts() {
-            self.admit(step);
-        }
+        self.admit(step);
     }
 
-    /// Forbids the events in the `never` of `step`.
+    /// Begins the assertions that apply once `step` has fired: its `never`, and its `fails`.
     pub(super) fn forbid(&mut self, step: &Step) {
-        if step.never.is_empty() || !self.admit(step) {
+        if !self.admit(step) {
             return;
         }
-        for limit in step.never.iter().map(|never| never.limit()) {
+        for (never, expectation) in step.never.iter().zip(step.prohibitions()) {
+            let limit = never.limit();
             let at_most = limit.at_most;
             self.record(&step.id, limit.event, CheckStage::Forbidden { at_most });
             self.prohibitions.push(Prohibition {
+                expectation,
                 step: step.id.clone(),
                 event: limit.event,
                 since: self.context.now(),
             });
+        }
+        if step.fails {
+            // The response may come after the faults, so the end of the run decides this.
+            self.record(&step.id, REQUEST_SUCCEEDED, CheckStage::Requested);
+            (self.gaps).insert(Expectation::failing_request(&step.id), None);
         }
     }
 
@@ -121,61 +139,56 @@ impl<'r> Assertions<'r> {
         let over = self.prohibitions.extract_if(.., |it| is_over(&it.step));
         for prohibition in Vec::from_iter(over) {
             self.record(&prohibition.step, prohibition.event, CheckStage::Allowed);
-            if let Some(reason) = self.why_untested(&prohibition) {
-                self.note_gap(&prohibition.step, &reason);
+            if self.gaps.get(&prohibition.expectation) == Some(&None) {
+                continue;
+            }
+            match self.why_untested(&prohibition) {
+                Some(reason) => self.note_gap(prohibition.expectation, &prohibition.step, &reason),
+                None => _ = self.gaps.insert(prohibition.expectation, None),
             }
         }
     }
 
-    /// Returns whether the assertions of `step` count, and otherwise records that they were not tested.
-    fn admit(&mut self, step: &Step) -> bool {
-        if let Some(reason) = self.void.clone() {
-            self.note_gap(&step.id, &reason);
+    /// Records the assertions of which no round was checked. The steps must be over.
+    pub(super) fn finish(&mut self) {
+        for (expectation, gap) in std::mem::take(&mut self.gaps) {
+            if let Some(reason) = gap {
+                self.omit(Omission::in_run(expectation.to_string(), reason));
+            }
         }
-        self.are_in_force()
     }
 
-    /// Returns the operations that show the service's failure to produce `event`, or else the reason why
-    /// its absence shows nothing.
-    fn evidence_of_miss(&self, event: Event, since: SimTime) -> Result<Vec<OpId>, String> {
+    /// Returns whether the assertions of `step` count, and otherwise notes that they were not checked.
+    fn admit(&mut self, step: &Step) -> bool {
+        let Some(reason) = self.void.clone() else {
+            return true;
+        };
+        for expectation in step.expectations() {
+            self.note_gap(expectation, &step.id, &reason);
+        }
+        false
+    }
+
+    fn explain_absence(&mut self, event: Event, since: SimTime) -> Absence {
         if is_invisible(self.context, event) {
-            return Err("no node has reported that it leads. Check `leadership`".to_string());
-        } else if !event.is_acknowledgement() {
-            return Ok(vec![]);
+            Absence::Unexplained(NO_LEADER.to_string())
+        } else if event.is_acknowledgement() {
+            self.attempts.explain_absence(self.context, event, since)
+        } else {
+            Absence::Unserved(vec![])
         }
-        let attempts = Attempts::of(self.context, event, since);
-        if attempts.is_unattributed {
-            return Err(UNATTRIBUTED.to_string());
-        }
-        // The service has had too little time for an operation that began shortly before the deadline.
-        let middle = since + self.context.now().since(since) / 2;
-        let overdue = attempts
-            .pending
-            .iter()
-            .filter(|(_, invoked)| *invoked <= middle);
-        let failed = attempts.failed.iter().copied();
-        let witness = Vec::from_iter(failed.chain(overdue.map(|(op, _)| *op)).take(WITNESS_MAX));
-        if witness.is_empty() {
-            return Err(too_few_attempts(event));
-        }
-        Ok(witness)
     }
 
     /// Returns the reason why a prohibition that ends now could not have been violated.
-    fn why_untested(&self, prohibition: &Prohibition) -> Option<String> {
+    fn why_untested(&mut self, prohibition: &Prohibition) -> Option<String> {
         let &Prohibition { event, since, .. } = prohibition;
         if self.context.now().since(since) < 2 * LAST_STEP_MARGIN {
-            return Some("its `never` ended at once. Add a wait or a delay after it".to_string());
-        } else if !event.is_acknowledgement() {
-            return None;
+            Some("its `never` ended at once. Add a wait or a delay after it".to_string())
+        } else if event.is_acknowledgement() {
+            self.attempts.why_untried(self.context, event, since)
+        } else {
+            why_no_node(self.context, event)
         }
-        let attempts = Attempts::of(self.context, event, since);
-        if attempts.is_unattributed {
-            return Some(UNATTRIBUTED.to_string());
-        }
-        let was_tried =
-            attempts.has_success || !attempts.failed.is_empty() || !attempts.pending.is_empty();
-        (!was_tried).then(|| too_few_attempts(event))
     }
 
     fn record(&self, step: &str, event: Event, stage: CheckStage) {
@@ -184,24 +197,17 @@ impl<'r> Assertions<'r> {
             .record(Notice::Step(StepCheck { step, event, stage }).into());
     }
 
-    /// Records that the assertion of `step` was not tested, unless that is known of an earlier one.
-    fn note_gap(&mut self, step: &str, reason: &str) {
-        if !std::mem::replace(&mut self.has_gap, true) {
-            let checker = NEVER.to_string();
-            let reason = format!("the step `{step}` was not checked, because {reason}");
-            self.context
-                .record(Notice::Unchecked { checker, reason }.into());
-        }
+    fn omit(&self, omission: Omission) {
+        self.context.record(Notice::Unchecked(omission).into());
     }
-}
 
-fn too_few_attempts(event: Event) -> String {
-    let advice = match NodeEvent::base(event) {
-        Event::SendAcknowledged => "Put a `send` directly before it",
-        _ => "Shorten `think`, or put a `send` before it",
-    };
-    format!(
-        "too few operations could have caused `{}`. {advice}",
-        event.name()
-    )
+    /// Notes that the round `step` of an assertion was not checked.
+    fn note_gap(&mut self, expectation: Expectation, step: &str, reason: &str) {
+        let describe = || {
+            Some(format!(
+                "the step `{step}` was not checked, because {reason}"
+            ))
+        };
+        self.gaps.entry(expectation).or_insert_with(describe);
+    }
 }

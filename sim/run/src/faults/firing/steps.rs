@@ -120,7 +120,8 @@ impl Faults<'_> {
                 let step = self.steps.all[self.steps.current];
                 self.record_missed_step(String::new());
                 let meanwhile = describe_since(&self.interpreter.context, since);
-                self.assertions.time_out(step, since, seen, meanwhile);
+                let is_violation = self.assertions.time_out(step, since, seen, meanwhile);
+                self.pass_over(step, is_violation);
                 self.steps.has_timed_out = true;
                 self.calls.hold_at(None);
                 self.end_running(|it| step.ends.contains(&it.fault.id));
@@ -137,6 +138,25 @@ impl Faults<'_> {
             }
         };
         self.run_steps();
+    }
+
+    /// Follows the assertions past a step whose wait has timed out.
+    ///
+    /// A missed `require` must not hide the later assertions, so they stay in force, unless the run has
+    /// also lost a fault, a name or a delay that they may depend on.
+    fn pass_over(&mut self, step: &Step, is_violation: bool) {
+        let only_waits =
+            !self.steps.has_fault(&step.id) && step.bind.is_none() && step.after.max.is_zero();
+        if is_violation && only_waits {
+            self.assertions.allow(|id| step.ends.contains(id));
+            self.assertions.forbid(step);
+        } else {
+            let id = &step.id;
+            self.assertions.void(format!(
+                "the wait of `{id}` timed out. Check its event and its `timeout`"
+            ));
+            self.assertions.skip(step);
+        }
     }
 
     /// Passes an event to the current step. `op` is the operation whose success it is.
@@ -207,12 +227,10 @@ impl Faults<'_> {
         self.assertions
             .void("the faults ended first. Lengthen `duration`".to_string());
         let first = current - usize::from(matches!(stage, Stage::Queued(_)));
-        for (index, step) in self.steps.all.iter().enumerate().skip(first) {
-            let has_waited = index < current || (index == current && stage == Stage::Delayed);
-            if !has_waited || !step.never.is_empty() {
-                self.assertions.skip(step);
-            }
+        for step in self.steps.all.iter().skip(first) {
+            self.assertions.skip(step);
         }
+        self.assertions.finish();
     }
 
     fn begin_step(&mut self, step: &Step) {

@@ -5,7 +5,10 @@ use crate::{
     Decoder,
     yaml::{Diagnostic, Node},
 };
-use squall_history::claims::{ASSERTION, FAULTS, INVARIANT, OF_ANY_SCENARIO, OPERATION, UNDECIDED};
+use squall_history::claims::{
+    ASSERTION, FAULTS, INVARIANT, OF_ANY_SCENARIO, OPERATION, UNDECIDED, UNSEEN_RESTARTS,
+    is_of_system,
+};
 use std::collections::BTreeSet;
 
 /// The most names that the help of an error suggests.
@@ -16,7 +19,9 @@ impl Scenario {
     /// scripted faults and steps, and the name of a kind includes the faults that are named after it.
     pub fn accepted_gaps(&self) -> Vec<String> {
         let mut all = self.allow_untested.clone();
-        if all.is_empty() {
+        let systems = self.profile().binary.iter();
+        all.extend(systems.flat_map(|system| system.allow_untested.iter().cloned()));
+        if self.allow_untested.is_empty() {
             return all;
         }
         let listed = BTreeSet::from_iter(self.allow_untested.iter().map(String::as_str));
@@ -30,6 +35,17 @@ impl Scenario {
                 Evidence::Step => accepts(FAULTS),
                 _ => false,
             };
+            // A run reports this omission under one name, whichever ids the restarts have.
+            let is_unseen = matches!(
+                requirement.evidence,
+                Evidence::Fault {
+                    is_unseen: true,
+                    ..
+                }
+            );
+            if is_unseen && (is_included || accepts(&requirement.name)) {
+                all.push(UNSEEN_RESTARTS.to_string());
+            }
             all.extend((is_included && !accepts(&requirement.name)).then_some(requirement.name));
         }
         all
@@ -71,9 +87,10 @@ pub(in crate::model) fn check(decoder: &mut Decoder, scenario: &Scenario, tree: 
         // Only a run shows which endpoints, operations and assertions exist.
         let is_endpoint = name.trim_start_matches(UNDECIDED).contains(" /");
         let is_found_by_runs = (is_endpoint && scenario.requests.is_some())
+            || is_of_system(name)
             || name.starts_with(OPERATION)
             || name.starts_with(ASSERTION);
-        if is_found_by_runs || is_value(name) || known.contains(name) {
+        if is_found_by_runs || is_value(name) || scenario.may_expect(name) || known.contains(name) {
             continue;
         }
         let name = squall_input::excerpt(name);

@@ -2,7 +2,7 @@
 //!
 //! A correct service misses a required election if the kill before it is removed, and a required
 //! write if the heal or the clients are. So every edit of a plan is compared with that plan, and an
-//! assertion whose *premise* has changed is dropped: `require` becomes `when`, and `never` goes. A
+//! assertion whose *premise* has changed is dropped: `require` becomes `when`, and the others go. A
 //! reducer then sees no failure, and a plan that was reduced for another violation has no false one.
 //!
 //! The premise is the cluster, the workloads, the faults outside of steps, and all steps up to the end
@@ -91,6 +91,7 @@ impl Spec {
         let steps = self.steps();
         let mut optional = BTreeSet::new();
         let mut allowed = BTreeSet::new();
+        let mut may_succeed = BTreeSet::new();
         for (index, step) in steps.iter().enumerate() {
             if let Some(wait) = step.wait.filter(|_| step.is_required) {
                 let is_monotone = wait.event.is_acknowledgement();
@@ -106,8 +107,13 @@ impl Spec {
                     allowed.insert(step.id.clone());
                 }
             }
+            // Any later step may come before the response.
+            if step.fails && !comparison.holds(step, Point::waiting(steps.len()), false) {
+                may_succeed.insert(step.id.clone());
+            }
         }
         self.edit_steps(|step| {
+            step.fails &= !may_succeed.contains(&step.id);
             step.is_required &= !optional.contains(&step.id);
             if allowed.contains(&step.id) {
                 step.never.clear();

@@ -1,7 +1,8 @@
 //! Reads and writes the `steps` section.
 
 use crate::{
-    Decoder, StepWait, Vocabulary, faults,
+    Decoder, StepWait, Vocabulary,
+    faults::{self, Family},
     language::{Part, Value, as_written, schema},
     model::{
         entry::{FaultEntry, omit_open_end, open_ended, read_until},
@@ -151,6 +152,7 @@ fn read_step(d: &mut Decoder, node: &Node) -> Option<WrittenStep> {
         });
     let bind = optional::<Name>(d, &mut fields, "as");
     let until = fields.optional("until");
+    let fails = optional::<bool>(d, &mut fields, "fails");
     let has_fault = fields.first_remaining().is_some();
     let fault = has_fault.then(|| read_kind(d, &mut fields)).flatten();
     let until = until.and_then(|until| read_until(d, until, fault.as_deref()));
@@ -161,6 +163,14 @@ fn read_step(d: &mut Decoder, node: &Node) -> Option<WrittenStep> {
     let after = after?;
     let ends = ends?;
     let never = never?;
+    let fails = fails?.unwrap_or_default();
+    let kind = fault.as_ref().and_then(|fault| faults::find(fault.kind()));
+    let sends_request = kind.is_some_and(|kind| {
+        matches!(
+            kind.family,
+            Family::Admin | Family::Membership | Family::Shards
+        )
+    });
     let id = written_id.map_or(String::new(), |name| name.0);
     let inner_delay = trigger
         .map(|trigger| trigger.after)
@@ -175,6 +185,11 @@ fn read_step(d: &mut Decoder, node: &Node) -> Option<WrittenStep> {
         }
         (_, Some(Duration::ZERO)) => "`timeout` must be greater than 0".to_string(),
         _ if after.and(inner_delay).is_some() => "this step has `after` twice".to_string(),
+        _ if fails && !sends_request => {
+            "`fails` needs a fault that is a request, such as `transfer-leader`, `shrink` or \
+             `action`. For the operations of a `send`, write `never: send-acknowledged`"
+                .to_string()
+        }
         _ if !has_fault && until.is_some() => "`until` needs a fault in the same step".to_string(),
         _ if !has_fault
             && bind != Some(None)
@@ -204,6 +219,7 @@ fn read_step(d: &mut Decoder, node: &Node) -> Option<WrittenStep> {
             }),
             is_required: require.is_some(),
             never,
+            fails,
             timeout,
             after: after.or(inner_delay).unwrap_or(Span::fixed(Duration::ZERO)),
             ends: ends.into_iter().map(|name| name.0).collect(),
@@ -256,6 +272,7 @@ fn write_item(item: &Item<Located<WrittenStep>>) -> Yaml {
             }
             let until = fault.and_then(|entry| entry.until);
             entries.push(("until", until.map(|event| Selected(event).write())));
+            entries.push(("fails", step.fails.then_some(true.into())));
             entries.push((
                 "never",
                 one_or_list(step.never.iter().map(Never::write).collect()),
@@ -301,6 +318,7 @@ impl Value for WrittenSteps {
                 ("after", Span::schema(vocabulary)),
                 ("end", json!({ "anyOf": [name, schema::list(&name)] })),
                 ("require", of_fault("when")),
+                ("fails", bool::schema(vocabulary)),
                 (
                     "never",
                     json!({ "anyOf": [forbidden, schema::list(&forbidden)] }),

@@ -126,6 +126,18 @@ fn a_step_that_cannot_work_is_an_error_with_its_fix() {
         ("{ require: member-added }", "can never happen here"),
         ("{ never: member-added }", "checks nothing"),
         (
+            "{ never: { event: log-truncated, on: n9 } }",
+            "a node that the cluster does not have",
+        ),
+        (
+            "{ require: { event: after-send, to: [n9] } }",
+            "a node that the cluster does not have",
+        ),
+        (
+            "{ kill: { target: n1 }, fails: true }",
+            "needs a fault that is a request",
+        ),
+        (
             "{ never: { event: leader-changed, after: 1s } }",
             "`end: ID`",
         ),

@@ -17,6 +17,7 @@ use crate::linux::{
     kernel::{Kernel, OnSignal, Reply, Wait, unavailable},
     objects::{DataFile, FileId, Object, ReadOnlyFile, Status, Storage},
 };
+use crate::program::ProcessEvent;
 use nix::errno::Errno;
 use squall_env::{Disk, OpenMode};
 use squall_machine::Volume;
@@ -130,7 +131,10 @@ pub(super) fn open_existing(
         id.is_some_and(|id| matches!(k.files.get(id).object, Object::ReadOnlyFile(_)));
     let errno = match (status.kind(), id) {
         _ if has(libc::O_CREAT | libc::O_EXCL) => Errno::EEXIST,
-        _ if has(libc::O_TMPFILE) => return Err(unavailable(Errno::EOPNOTSUPP, "O_TMPFILE")),
+        _ if has(libc::O_TMPFILE) => {
+            super::refusals::unnamed_file(k, &location.path(), status.volume, flags);
+            return Err(unavailable(Errno::EOPNOTSUPP, "O_TMPFILE"));
+        }
         (libc::S_IFDIR, _) if writes || has(libc::O_CREAT) => Errno::EISDIR,
         (libc::S_IFDIR, _) => {
             return Ok(Object::Directory(
@@ -204,6 +208,11 @@ pub(super) fn openat(k: &mut Kernel, dir: Dir, path: Text, flags: OpenFlags, mod
         Some(pipe) => Object::Pipe(pipe),
         None => open_object(k, &location, flags, mode.0)?,
     };
+    if let (Object::ReadOnlyFile(opened), pid) = (&object, k.pid())
+        && let Some(observer) = &mut k.output.observer
+    {
+        observer(pid, ProcessEvent::Opened(&opened.file));
+    }
     let given = path;
     let path = match open_file(k, &location)? {
         Some(id) => k.files.get(id).path.clone(),
