@@ -1,6 +1,8 @@
 //! Tests of the first steps with a store: the protocol that `init` finds, and the service's tools in
 //! commands. The stages `binaries` and `systems/stores` of CI test the clients on real servers.
 
+mod responses;
+
 use crate::support::{expect_exit, squall};
 use std::{fs, os::unix::fs::PermissionsExt, path::Path};
 

@@ -17,6 +17,8 @@ arguments! {
         user: Option<Template>,
         /// the password of the servers and the sentinels
         password: Option<Template>,
+        /// the name under which the sentinels watch the primary. It is needed if they watch several
+        primary: Option<Template>,
     }
     check |options, check| {
         if options.user.is_some() && options.password.is_none() {
@@ -204,7 +206,10 @@ impl Store {
     /// Returns the options that can have placeholders.
     pub(super) fn templates(&self) -> Vec<&Template> {
         match self {
-            Store::Redis(it) => it.user.iter().chain(&it.password).collect(),
+            Store::Redis(it) => {
+                let all = [&it.user, &it.password, &it.primary];
+                all.into_iter().flatten().collect()
+            }
             Store::Sql(_, it) => {
                 let all = [&it.user, &it.password, &it.database, &it.isolation];
                 all.into_iter().flatten().collect()

@@ -37,7 +37,8 @@ impl OpRequest for Request {
     }
 
     fn accesses_to<'o>(&'o self, key: &str, output: Option<&'o Output>) -> Vec<Access<&'o str>> {
-        accesses(self, key, output.and_then(|it| it.get()))
+        let response = output.and_then(|it| it.get::<Response>());
+        accesses(self, key, response.filter(|it| it.problem().is_none()))
     }
 }
 

@@ -33,6 +33,14 @@ pub enum Response {
     Steps(Vec<Vec<String>>),
     /// An integer for each name, such as the balance of each account.
     Counts(BTreeMap<String, i64>),
+    /// The service reported success with a result that the operation cannot have, such as two values
+    /// of one register. That is a violation, and the operation may have taken effect.
+    Malformed {
+        /// The result, and the way in which it is wrong.
+        problem: String,
+        /// True if the user has described where the result is, and may have been wrong.
+        may_be_misread: bool,
+    },
 }
 
 impl Response {
@@ -112,6 +120,23 @@ impl Response {
             sort_if_set(values, request);
         }
         Ok(self)
+    }
+
+    /// Returns the [malformed](Response::Malformed) response of a client that knows the protocol.
+    pub fn malformed(problem: String) -> Response {
+        Response::Malformed {
+            problem,
+            may_be_misread: false,
+        }
+    }
+
+    /// Returns the problem of a malformed response.
+    pub(crate) fn problem(&self) -> Option<&str> {
+        if let Response::Malformed { problem, .. } = self {
+            Some(problem)
+        } else {
+            None
+        }
     }
 
     /// Returns the response to an acquire that got this fencing token, or `None` unless it is an
@@ -241,6 +266,7 @@ impl fmt::Display for Response {
                 write!(f, "{{{}}}", Vec::from_iter(entries).join(", "))
             }
             Response::Applied(applied) => write!(f, "{applied}"),
+            Response::Malformed { problem, .. } => write!(f, "malformed: {problem}"),
             Response::Token(token) => write!(f, "token {token}"),
             Response::Steps(steps) => {
                 let lists: Vec<String> = steps.iter().map(|values| show_list(values)).collect();

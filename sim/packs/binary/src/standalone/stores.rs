@@ -38,7 +38,10 @@ impl<'a> StoreRequests<'a> {
     /// Returns the login, and the meaning of errors.
     pub(super) fn settings(&self) -> Json {
         match self.store {
-            Store::Redis(options) => json!({ "login": redis::login(options, &self.values) }),
+            Store::Redis(options) => json!({
+                "login": redis::login(options, &self.values),
+                "primary": options.primary.as_ref().map(|it| it.expand(&self.values)),
+            }),
             Store::Sql(dialect, options) => {
                 let (login, rules) = (
                     Login::new(*dialect, options, &self.values),
@@ -66,7 +69,11 @@ impl<'a> StoreRequests<'a> {
         let mut all = match self.store {
             Store::Redis(_) => {
                 let command = redis::command(request);
-                json!({ "failures": Vec::from_iter(redis::failures(&command)), "command": command })
+                json!({
+                    "failures": Vec::from_iter(redis::failures(&command)),
+                    "command": command,
+                    "shape": redis::Shape::of(request),
+                })
             }
             Store::Sql(dialect, options) => {
                 let database = Login::new(*dialect, options, &self.values).database;

@@ -59,6 +59,10 @@ impl Symptom {
                 "a read contradicts the earlier writes",
                 "A read shows every write that was acknowledged before it began.",
             ),
+            "MalformedResult" => (
+                "a request has a result that it cannot have",
+                "Each result has the form that its request defines.",
+            ),
             "UnequalReplicas" => ("the replicas diverge", "All nodes end with the same data."),
             "Race" => (
                 "two concurrent requests have a result that no serial order has",
@@ -93,7 +97,7 @@ impl Symptom {
             let Violation { checker, kind, .. } = first;
             format!(
                 "a script cannot observe `{checker}/{kind}` in this run. It looks for an exit, a lost \
-                 write of a register, set, list or counter, unequal replicas, \
+                 write of a register, set, list or counter, a malformed result, unequal replicas, \
                  no service, a failed test or a race of two HTTP requests"
             )
         })
@@ -173,6 +177,12 @@ impl Symptom {
                     operations.lag_of_reads().and(Some(final_reads))?,
                 )
             },
+            ("known-values", "malformed", _) => {
+                if !operations.are_readable(&violation.ops) {
+                    return None;
+                }
+                Symptom::new("MalformedResult", "", until_violation.min(final_reads))
+            }
             ("durable" | "linearizable" | "read-after-write" | "known-values", ..) => {
                 let lag = operations.lag_of_reads();
                 let lag = lag.filter(|_| operations.are_readable(&violation.ops))?;

@@ -3,8 +3,9 @@
 import math
 import unittest
 
-from rig import calls, grpc, web
+from rig import calls, grpc, resp, s3, sql, web
 from rig.clients import Record
+from rig.common import Malformed
 from rig.pair import pattern_of, values
 from rig.symptoms import contradiction, is_visible
 
@@ -74,3 +75,40 @@ class Formats(unittest.TestCase):
         self.assertEqual(web.result("not_found", response, template), [])
         found = {pattern_of(path): value for path, value in values(response)}
         self.assertEqual([found[it] for it in ("cookie/s", "/url/~last", "/rows")], ["1", "7", "Yg"])
+
+
+class WholeResponses(unittest.TestCase):
+    def test_a_query_by_primary_key_has_one_complete_row(self):
+        statement = {"sql": "select", "columns": ["item"], "least": 0, "most": 1}
+        self.assertEqual(sql.values_in(([[b"a%2Cb,"]], 1), statement), ["a,b"])
+        for rows in [[b"1,"], [b"2,"]], [[None]], [[b"12"]], [[b"1,2,"]], [[b"1,", b"2,"]]:
+            with self.subTest(rows=rows), self.assertRaises(Malformed):
+                sql.values_in((rows, len(rows)), statement)
+
+    def test_a_template_selects_one_value(self):
+        with self.assertRaises(Malformed):
+            web.result("ok", web.Response(200, [], b"[1, 2]"), {"returns": "text", "value": {"pointer": "/*"}})
+
+    def test_the_order_of_a_sentinel_never_chooses_the_primary(self):
+        self.assertEqual([resp.choose_primary(["a"], None), resp.choose_primary(["a", "b"], "b")], ["a", "b"])
+        for named in None, "c":
+            with self.assertRaises(OSError):
+                resp.choose_primary(["a", "b"], named)
+
+    def test_a_set_has_the_fetched_objects_of_all_pages(self):
+        def listing(key, rest=""):
+            return f'<ListBucketResult xmlns="urn:s3"><Contents><Key>{key}</Key></Contents>{rest}</ListBucketResult>'.encode()
+
+        more = "<IsTruncated>true</IsTruncated>"
+        bodies = {
+            "/b?list-type=2&prefix=s%2F": listing("s/1~0", more + "<NextContinuationToken>t</NextContinuationToken>"),
+            "/b?continuation-token=t&list-type=2&prefix=s%2F": listing("s/2~1", more),
+            "/b?marker=s%2F2~1&prefix=s%2F": listing("s/3~0"),
+            "/b/s/1~0": b"1",
+            "/b/s/2~1": b"2x",
+        }
+        request = {"path": "/b?list-type=2&prefix=s%2F", "is_final": False}
+        self.assertEqual(s3.read_set(bodies.get, request), ["1", "2x", "3"])
+        self.assertEqual(s3.read_set(bodies.get, {**request, "is_final": True}), ["1", "2x"])
+        with self.assertRaises(Malformed):
+            s3.read_set({**bodies, "/b/s/1~0": b""}.get, {**request, "is_final": True})

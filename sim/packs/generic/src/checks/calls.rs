@@ -15,8 +15,10 @@ use std::{collections::BTreeMap, fmt};
 pub(crate) struct Call<'v> {
     pub(crate) op: &'v CompletedOp,
     pub(crate) request: &'v Request,
-    /// The response, if the operation succeeded.
+    /// The response, if the operation succeeded and its result is well-formed.
     pub(crate) response: Option<&'v Response>,
+    /// The response, if it is [malformed](Response::Malformed). The outcome then counts as unknown.
+    pub(crate) malformed: Option<&'v Response>,
     /// True if the operation was invoked after the load had stopped.
     pub(crate) is_final: bool,
     /// The node that served the operation, if it succeeded and its client reports nodes.
@@ -27,7 +29,15 @@ pub(crate) struct Call<'v> {
 
 impl<'v> Call<'v> {
     pub(crate) fn is_unknown(&self) -> bool {
-        self.op.end == OpEnd::Open
+        self.op.end == OpEnd::Open || self.malformed.is_some()
+    }
+
+    /// Returns whether the client has certainly understood a response, even if that is malformed.
+    pub(crate) fn was_understood(&self) -> bool {
+        match self.malformed {
+            Some(Response::Malformed { may_be_misread, .. }) => !may_be_misread,
+            _ => self.response.is_some(),
+        }
     }
 
     /// Returns whether the operation may have changed its object.
@@ -148,10 +158,12 @@ pub(crate) fn calls<'v>(view: &'v View<'_>) -> Vec<Call<'v>> {
         changes[..before].last().map(|(_, node)| *node)
     };
     let call = |op: &'v CompletedOp| {
+        let response = op.output().and_then(|output| output.get::<Response>());
         Some(Call {
             op,
             request: op.ask.get()?,
-            response: op.output().and_then(|output| output.get()),
+            response: response.filter(|it| it.problem().is_none()),
+            malformed: response.filter(|it| it.problem().is_some()),
             is_final: marker.is_some_and(|(index, _)| op.invoked_at > index),
             served_by: served_by(op).filter(|node| *node != NodeId::NONE),
             is_unattributed: served_by(op) == Some(NodeId::NONE),

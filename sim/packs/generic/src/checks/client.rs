@@ -37,7 +37,7 @@ pub(super) const CHECKER: Checker = Checker {
 
 fn problem(view: &View<'_>) -> Option<String> {
     let calls = calls(view);
-    if calls.iter().all(|call| call.response.is_none()) {
+    if !calls.iter().any(Call::was_understood) {
         let errors = errors(view, &calls);
         let advice = advice(view, &calls);
         return Some(format!("no operation succeeded. {advice}. {errors}"));
@@ -81,12 +81,14 @@ fn advice(view: &View<'_>, calls: &[Call<'_>]) -> String {
 /// Describes the most frequent errors of `calls`.
 fn errors(view: &View<'_>, calls: &[Call<'_>]) -> String {
     let ids: BTreeSet<OpId> = calls.iter().map(|call| call.op.id).collect_set();
-    let shown = frequent_errors(view.entries().filter_map(|(_, entry)| match &entry.what {
+    let errors = view.entries().filter_map(|(_, entry)| match &entry.what {
         EntryKind::Fail { op, why, .. } | EntryKind::Info { op, why } => {
             ids.contains(op).then_some(why.as_str())
         }
         _ => None,
-    }));
+    });
+    let problems = calls.iter().filter_map(|call| call.malformed?.problem());
+    let shown = frequent_errors(errors.chain(problems));
     if shown.is_empty() {
         "No operation completed".to_string()
     } else {
@@ -98,10 +100,7 @@ fn errors(view: &View<'_>, calls: &[Call<'_>]) -> String {
 fn never_succeeds(view: &View<'_>, all: &[Call<'_>], own: &[Call<'_>]) -> Option<String> {
     let unsuccessful = |selects: &dyn Fn(&Call<'_>) -> bool| {
         let calls: Vec<Call<'_>> = own.iter().copied().filter(|call| selects(call)).collect();
-        calls
-            .iter()
-            .all(|call| call.response.is_none())
-            .then_some(calls)
+        (!calls.iter().any(Call::was_understood)).then_some(calls)
     };
     let report = |what: &str, calls: &[Call<'_>]| {
         let errors = errors(view, calls);
@@ -194,6 +193,14 @@ fn misreads(view: &View<'_>, objects: &[Object<'_>]) -> Option<String> {
         || reads().any(|read| read.call.response.is_some_and(Response::has_count))
     {
         return None;
+    }
+    let mut doubtful = (objects.iter().flat_map(Object::calls))
+        .filter(|call| call.request.operation().observes() && !call.was_understood());
+    if let Some((read, problem)) = doubtful.find_map(|it| Some((it, it.malformed?.problem()?))) {
+        return Some(format!(
+            "{read} got a malformed result, and no read returned what was written: {problem}. \
+             {ADVICE}"
+        ));
     }
     let wraps = |value: &str| written.iter().any(|written| value.contains(written));
     if let Some((read, value)) = values().take(MANY).find(|(_, value)| wraps(value)) {

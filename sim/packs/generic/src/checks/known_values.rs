@@ -1,31 +1,52 @@
 //! The `known-values` checker: reads return only what was written, and nothing twice.
 //!
 //! It needs no order of the operations, so it applies under every guarantee. The `isolation`
-//! checker covers lists.
+//! checker covers lists. This one also reports a malformed response of any workload.
 
 use super::calls::{Access, Call, Object, any_request, calls, objects, violation, worst};
 use crate::{
-    response::show,
+    response::{Response, show},
     spec::{Action, Guarantee},
 };
-use squall_history::abbreviate;
+use squall_history::{View, abbreviate};
 use squall_judge::{Checker, Sink, Verdict};
 use std::collections::BTreeMap;
 
+pub(super) const NAME: &str = "known-values";
+
 pub(super) const CHECKER: Checker = Checker {
-    name: "known-values",
+    name: NAME,
     about: "every value that is read was written by an operation that did not fail, and no write \
             takes effect twice",
     client_side: true,
     prefix: true,
-    applies: &|view| any_request(view, |op| op.spec().definition().known_values.is_some()),
+    applies: &|view| {
+        any_request(view, |op| op.spec().definition().known_values.is_some()) || has_malformed(view)
+    },
     check: &|view| {
-        let sink = Sink::of(view);
+        let (calls, sink) = (calls(view), Sink::of(view));
+        if let Some(verdict) = calls.iter().find_map(|it| sink.offer(check_form(*it)?)) {
+            return verdict;
+        }
         let check =
             |object: &Object<'_>| Some(object.workload.definition().known_values?(object, &sink));
-        worst(objects(&calls(view)).iter().filter_map(check))
+        worst(objects(&calls).iter().filter_map(check))
     },
 };
+
+/// Returns whether any operation has got a malformed response.
+pub(super) fn has_malformed(view: &View<'_>) -> bool {
+    let outputs = view.ops().iter().filter_map(|op| op.output());
+    let mut responses = outputs.filter_map(|output| output.get::<Response>());
+    responses.any(|it| it.problem().is_some())
+}
+
+/// Returns the violation of a call whose response is malformed.
+fn check_form(call: Call<'_>) -> Option<Verdict> {
+    let problem = call.malformed?.problem()?;
+    let summary = format!("{call} got a malformed result: {problem}");
+    Some(violation("malformed", summary, &[call]))
+}
 
 /// Checks an object whose reads return the values that its writes stored.
 pub(crate) fn check_values(object: &Object<'_>, sink: &Sink) -> Verdict {

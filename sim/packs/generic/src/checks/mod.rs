@@ -21,7 +21,8 @@ pub(crate) mod set_order;
 mod tests;
 pub(crate) mod unknown_writes;
 
-use squall_judge::Checker;
+use squall_history::View;
+use squall_judge::{Checker, PRECONDITION, Verdict};
 use std::sync::LazyLock;
 
 pub(crate) use mutual_exclusion::lock_owners;
@@ -40,6 +41,18 @@ pub(crate) static ALL: LazyLock<Vec<Checker>> = LazyLock::new(|| {
         .iter()
         .flat_map(|it| &it.checker);
     all.extend(own.map(|(checker, _)| Checker { ..*checker }));
+    let others = all.iter_mut();
+    for checker in others.filter(|it| ![PRECONDITION, known_values::NAME].contains(&it.name)) {
+        let check = checker.check;
+        // A malformed result must not pass if a scenario selects only checkers that cannot use it.
+        checker.check = Box::leak(Box::new(move |view: &View<'_>| match check(view) {
+            Verdict::Valid if known_values::has_malformed(view) => Verdict::Unknown(format!(
+                "a result is malformed, which the checker `{}` reports",
+                known_values::NAME
+            )),
+            verdict => verdict,
+        }));
+    }
     all
 });
 
@@ -49,6 +62,7 @@ pub(crate) fn rule(checker: &str, kind: &str) -> Option<&'static str> {
         ("known-values", "unknown-value") => "A read must return only values that were written.",
         ("known-values", "failed-write") => "An operation that failed must have no effect.",
         ("known-values", "duplicate") => "A write must take effect at most once.",
+        ("known-values", "malformed") => "A result must have the form that its operation defines.",
         ("durable", _) => "An acknowledged write must still be there when the faults have ended.",
         ("convergence", _) => "All nodes must agree on the data soon after the last write.",
         ("read-after-write", _) => {

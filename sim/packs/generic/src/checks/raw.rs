@@ -62,6 +62,7 @@ pub(crate) fn raw_call(call: Call<'_>, process: Value) -> RawCall {
         None => RawOutcome::Failed(None),
         Some(response) => RawOutcome::Ok(match response {
             Response::Done | Response::Absent | Response::Applied(_) | Response::Steps(_) => None,
+            Response::Malformed { .. } => unreachable!("{call} has a malformed response"),
             Response::Value(value) => Some(value.as_deref().map_or(Value::Nil, Value::text)),
             Response::Counts(counts) => Some(map(counts)),
             Response::List(values) => Some(list(values)),

@@ -99,7 +99,11 @@ impl<C: RequestClient> Sender for RequestSender<C> {
         if let Some(node) = self.client.take_contacted() {
             (route.node, route.is_confirmed) = (node, true);
         }
-        let (output, position) = (Output::new(result?), None);
+        let mut response = result?;
+        if let Response::Malformed { problem, .. } = &mut response {
+            *problem = shorten(&self.secrets.hide(problem));
+        }
+        let (output, position) = (Output::new(response), None);
         Ok(OpResponse { output, position })
     }
 

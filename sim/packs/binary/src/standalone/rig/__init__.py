@@ -5,6 +5,6 @@ from .main import main
 from .node import Node
 from .pair import Race
 from .run import Run
-from .symptoms import Exit, FailedCommand, LostWrite, NoService, UnequalReplicas
+from .symptoms import Exit, FailedCommand, LostWrite, MalformedResult, NoService, UnequalReplicas
 
-__all__ = ["Exit", "FailedCommand", "LostWrite", "NoService", "Node", "Program", "Race", "Run", "UnequalReplicas", "main"]
+__all__ = ["Exit", "FailedCommand", "LostWrite", "MalformedResult", "NoService", "Node", "Program", "Race", "Run", "UnequalReplicas", "main"]

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from . import grpc, resp, s3, sql, web
-from .common import ADDRESSES, WORK, Json, NotSent
+from .common import ADDRESSES, WORK, Json, Malformed, NotSent
 from .host import Host, Program
 from .node import Machine
 
@@ -35,6 +35,8 @@ class Record:
     is_open: bool = False
     value: Any = None
     error: str = ""
+    # The problem of the first result that the operation cannot have.
+    malformed: str = ""
 
     def is_ok(self) -> bool:
         return self.succeeded < math.inf
@@ -75,6 +77,8 @@ class Client(Host):
             record.succeeded = time.monotonic()
         except (OSError, ValueError) as error:
             record.error = f"{node.name}: {error}"
+            if isinstance(error, Malformed):
+                record.malformed = record.malformed or record.error
             record.is_open |= not isinstance(error, NotSent)
         return record.is_ok()
 
@@ -93,7 +97,7 @@ class Client(Host):
             with connect() as connection:
                 return grpc.perform(connection, op)
         if store := STORES.get(self.protocol["name"]):
-            return store(connect, self.protocol["store"], op["request"])
+            return store(connect, self.protocol["store"], {**op["request"], "is_final": op.get("is_final", False)})
         templates = self.protocol["templates"]
         with self.lock:
             for index, request in enumerate(op.get("setup", [])):
@@ -132,4 +136,6 @@ class Client(Host):
         outcome = json.loads(text)
         if outcome["outcome"] != "ok":
             raise (NotSent if outcome["outcome"] == "fail" else OSError)(outcome.get("error"))
+        if outcome.get("error"):
+            raise OSError(f"an `ok` outcome has the error {outcome['error']!r}")
         return outcome.get("value")

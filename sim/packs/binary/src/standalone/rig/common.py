@@ -26,6 +26,17 @@ class NotSent(OSError):
     """The request certainly had no effect."""
 
 
+class Malformed(OSError):
+    """The server has reported success with a result that the request cannot have."""
+
+
+def single(values: list[str]) -> str | None:
+    """Returns the only value of a result, if it has one."""
+    if len(values) > 1:
+        raise Malformed(f"expected one value, found {short(values)}")
+    return values[0] if values else None
+
+
 def call(*words: object) -> str:
     """Runs a tool without a shell, and returns its output."""
     result = subprocess.run([str(it) for it in words], stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace")

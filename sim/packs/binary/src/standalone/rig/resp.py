@@ -6,7 +6,19 @@ import socket
 from io import BufferedRWPair
 from typing import Any, Callable
 
-from .common import Json, NotSent, with_secrets
+from .common import Json, Malformed, NotSent, short, with_secrets
+
+
+# The test for each shape of a reply.
+SHAPES: dict[str, Callable[[object], bool]] = {
+    "ok": lambda it: it == "OK",
+    "ok-or-nil": lambda it: it in ("OK", None),
+    "nil": lambda it: it is None,
+    "zero-or-one": lambda it: it in (0, 1),
+    "integer": lambda it: isinstance(it, int),
+    "text-or-nil": lambda it: it is None or isinstance(it, str),
+    "array": lambda it: isinstance(it, list) and all(isinstance(item, (str, int, list)) for item in it),
+}
 
 
 class ErrorReply(OSError):
@@ -19,7 +31,7 @@ def receive(stream: BufferedRWPair) -> Any:
         raise ConnectionError("the server closed the connection")
     kind, text = line[:1], line[1:-2].decode(errors="replace")
     if kind == b"-":
-        raise ErrorReply(text)
+        return ErrorReply(text)
     if kind == b"+":
         return text
     number = int(text)
@@ -36,7 +48,10 @@ def call(stream: BufferedRWPair, *words: str) -> Any:
     parts = [it.encode() for it in words]
     stream.write(b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(it), it) for it in parts))
     stream.flush()
-    return receive(stream)
+    # An error inside an array shows nothing about the command's effect.
+    if isinstance(reply := receive(stream), ErrorReply):
+        raise reply
+    return reply
 
 
 def optional_call(stream: BufferedRWPair, *words: str) -> Any:
@@ -49,17 +64,30 @@ def optional_call(stream: BufferedRWPair, *words: str) -> Any:
         return None
 
 
-def referral(stream: BufferedRWPair, login: list[str], request: Json) -> list[Any]:
+def choose_primary(watched: list[str], named: str | None) -> str:
+    """The order of a sentinel's list is arbitrary, so it never decides."""
+    names = [it for it in watched if named is None or it == with_secrets(named)]
+    if len(names) != 1:
+        raise OSError(f"the sentinel watches {sorted(watched)}, and the primary is {named or 'not named'}")
+    return names[0]
+
+
+def referral(stream: BufferedRWPair, settings: Json, request: Json) -> list[Any]:
     """Logs in, and returns the host and the port of the primary, unless this server may serve the request."""
-    if login:
-        optional_call(stream, *map(with_secrets, login))
-    role = optional_call(stream, "ROLE") or [""]
-    if role[0] == "sentinel":
-        return list(call(stream, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", role[1][0]))
-    if role[0] == "slave" and request["suits_replica"]:
+    if settings["login"]:
+        optional_call(stream, *map(with_secrets, settings["login"]))
+    role = optional_call(stream, "ROLE") or ["master"]
+    if role[0] in ("master", "active-replica"):
+        return []
+    if role[0] in ("slave", "replica") and request["suits_replica"]:
         optional_call(stream, "READONLY")
         return []
-    return role[1:3] if role[0] == "slave" else []
+    address = role[1:3] if role[0] in ("slave", "replica") else None
+    if role[0] == "sentinel":
+        address = call(stream, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", choose_primary(role[1], settings["primary"]))
+    if not isinstance(address, list) or len(address) != 2:
+        raise OSError(f"the reply {short(role)} leads to no primary")
+    return address
 
 
 def perform(connect: Callable[..., socket.socket], settings: Json, request: Json) -> object:
@@ -67,7 +95,7 @@ def perform(connect: Callable[..., socket.socket], settings: Json, request: Json
     for _ in range(6):
         with connect(*address) as connection, connection.makefile("rwb") as stream:
             try:
-                if primary := referral(stream, settings["login"], request):
+                if primary := referral(stream, settings, request):
                     address = [primary[0], int(primary[1])]
                     continue
                 if is_asking:
@@ -76,6 +104,8 @@ def perform(connect: Callable[..., socket.socket], settings: Json, request: Json
                 raise NotSent(str(error)) from error
             try:
                 value = call(stream, *request["command"])
+                if not SHAPES[request["shape"]](value):
+                    raise Malformed(f"{request['command'][0]} returned {short(value)}")
                 return value in (1, "OK") if request["returns"] == "flag" else value
             except ErrorReply as error:
                 code, *words = str(error).split(" ")

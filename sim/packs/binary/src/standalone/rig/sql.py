@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hmac
+import re
 import socket
 import struct
 from base64 import b64decode, b64encode
@@ -10,10 +11,13 @@ from hashlib import md5, pbkdf2_hmac, sha1, sha256
 from typing import Callable
 from urllib.parse import unquote
 
-from .common import Json, NotSent, with_secrets
+from .common import Json, Malformed, NotSent, short, single, with_secrets
 
-# The text of all columns of all rows, and the number of rows that the statement has matched.
-Rows = tuple[list[bytes], int]
+# The columns of each row, where a null is None, and the number of rows that the statement has returned or matched.
+Rows = tuple[list[list["bytes | None"]], int]
+
+# The contents that each kind of column can have. An item ends with a comma.
+COLUMNS = {"integer": rb"-?\d+", "item": rb"[^,]*,", "items": rb"(?s)(.*,)?"}
 
 
 class ServerError(OSError):
@@ -24,6 +28,20 @@ class ServerError(OSError):
 
 def xor(first: bytes, second: bytes) -> bytes:
     return bytes(a ^ b for a, b in zip(first, second))
+
+
+def values_in(result: Rows, statement: Json) -> list[str]:
+    """Returns all values in `result`, which must have the shape that `statement` describes."""
+    (rows, count), columns = result, statement["columns"]
+    if count < statement["least"] or (statement["most"] is not None and count > statement["most"]) or (columns and count != len(rows)):
+        raise Malformed(f"found {count} row(s) for {short(statement['sql'], 80)}")
+    values = list[str]()
+    for row in rows:
+        cells = [cell for column, cell in zip(columns, row) if cell is not None and re.fullmatch(COLUMNS[column], cell)]
+        if not len(cells) == len(row) == len(columns):
+            raise Malformed(f"found the invalid row {short(row)}")
+        values += [unquote(it) for cell in cells if cell for it in cell.removesuffix(b",").split(b",")]
+    return values
 
 
 class Session:
@@ -46,25 +64,24 @@ class Session:
         raise NotImplementedError
 
     def run(self, request: Json) -> object:
-        cells = list[bytes]()
+        values = list[str]()
         for statement in request["begin"]:
             self.query(statement)
         self.is_committing = not request["begin"]
         for statement in request["body"]:
-            found, count = self.query(statement)
-            if request["returns"] == "flag" and not count:
+            result = self.query(statement["sql"])
+            values += values_in(result, statement)
+            if request["returns"] == "flag" and not result[1]:
                 return False
-            cells += found
         self.is_committing = True
         if request["begin"]:
             self.query("commit")
-        values = [unquote(it) for cell in cells for it in cell.split(b",") if it]
-        return {"flag": True, "text": next(iter(values), None), "list": values}[request["returns"]]
+        return {"flag": True, "list": values}[request["returns"]] if request["returns"] != "text" else single(values)
 
     def perform(self, request: Json) -> object:
         try:
             self.log_in()
-            if not request["suits_replica"] and b"".join(self.query(self.settings["read_only"])[0]).lower() not in (b"off", b"0"):
+            if not request["suits_replica"] and self.query(self.settings["read_only"])[0] not in ([[b"off"]], [[b"OFF"]], [[b"0"]]):
                 raise OSError("the server is read-only")
             try:
                 return self.run(request)
@@ -77,6 +94,8 @@ class Session:
             for statement in ["rollback", *request["create"]]:
                 self.query(statement)
             return self.run(request)
+        except Malformed:
+            raise
         except OSError as error:
             has_failed = isinstance(error, ServerError) and error.code.startswith(tuple(self.settings["failures"]))
             raise (OSError if self.is_committing and not has_failed else NotSent)(str(error)) from error
@@ -88,20 +107,24 @@ class Postgresql(Session):
     def send(self, kind: bytes, body: bytes) -> None:
         self.connection.sendall(kind + struct.pack("!I", len(body) + 4) + body)
 
-    def until_ready(self) -> Rows:
-        cells, count, error = list[bytes](), 0, None
+    def until_ready(self) -> tuple[list[list[bytes | None]], list[bytes]]:
+        """Returns the rows, and the tag of each message that completed a statement."""
+        rows: list[list[bytes | None]] = []
+        tags, error = list[bytes](), None
         while True:
             kind, size = struct.unpack("!cI", self.read(5))
             body = self.read(size - 4)
             if kind == b"R":
                 self.authenticate(int.from_bytes(body[:4], "big"), body[4:])
             elif kind == b"D":
+                rows.append([])
                 body = body[2:]
                 while body:
-                    size = max(0, struct.unpack("!i", body[:4])[0])
-                    cells, body = [*cells, body[4 : 4 + size]], body[4 + size :]
+                    size = struct.unpack("!i", body[:4])[0]
+                    rows[-1].append(None if size < 0 else body[4 : 4 + size])
+                    body = body[4 + max(0, size) :]
             elif kind == b"C":
-                count = int(last) if (last := body[:-1].split()[-1]).isdigit() else 0
+                tags.append(body[:-1])
             elif kind == b"E":
                 fields = {it[:1]: it[1:] for it in body.split(b"\0")}
                 error = ServerError(fields[b"C"].decode(), fields[b"M"])
@@ -110,7 +133,7 @@ class Postgresql(Session):
             elif kind == b"Z":
                 if error:
                     raise error
-                return cells, count
+                return rows, tags
 
     def authenticate(self, method: int, data: bytes) -> None:
         first = b"n=,r=reproduce"
@@ -133,7 +156,11 @@ class Postgresql(Session):
 
     def query(self, statement: str) -> Rows:
         self.send(b"Q", with_secrets(statement).encode() + b"\0")
-        return self.until_ready()
+        (rows, tags), verb = self.until_ready(), statement.partition(" ")[0]
+        count = tags[0].rpartition(b" ")[2] if tags else b""
+        if len(tags) != 1 or (verb, count) == ("commit", b"ROLLBACK") or (verb in ("insert", "update", "delete") and not count.isdigit()):
+            raise OSError(f"the server completed `{verb}` with the tags {short(tags)}")
+        return rows, int(count) if count.isdigit() else len(rows)
 
 
 def split_number(data: bytes) -> tuple[int, bytes]:
@@ -174,7 +201,8 @@ class Mysql(Session):
         self.query("set autocommit = 1")
 
     def query(self, statement: str) -> Rows:
-        self.number, cells, count, ends = 0, list[bytes](), 0, 0
+        rows: list[list[bytes | None]] = []
+        self.number = ends = 0
         self.send(b"\3" + with_secrets(statement).encode())
         if not (packet := self.receive())[0]:
             return [], split_number(packet[1:])[0]
@@ -184,11 +212,12 @@ class Mysql(Session):
             if packet[0] == 0xFE and len(packet) < 9:
                 ends += 1
             elif ends:
-                count += 1
+                rows.append([])
                 while packet:
-                    size, packet = split_number(packet)
-                    cells, packet = [*cells, packet[:size]], packet[size:]
-        return cells, count
+                    is_null, (size, packet) = packet[0] == 0xFB, split_number(packet)
+                    rows[-1].append(None if is_null else packet[:size])
+                    packet = packet[size:]
+        return rows, len(rows)
 
 
 def on_postgresql(connect: Callable[..., socket.socket], settings: Json, request: Json) -> object:

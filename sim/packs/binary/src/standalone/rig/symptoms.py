@@ -89,7 +89,7 @@ def digest(errors: list[str]) -> int:
 
 
 def read_all(run: Run, nodes: list[Machine] | None = None) -> list[Record]:
-    reads = [run.perform(it, nodes) for it in run.data["reads"]]
+    reads = [run.perform({**it, "is_final": True}, nodes) for it in run.data["reads"]]
     if failed := next((it for it in reads if not it.is_ok()), None):
         raise NotReached(f"the final read of {failed.op['key']!r} failed: {failed.error!r}")
     return reads
@@ -163,6 +163,26 @@ class LostWrite:
         while (loss := first_loss(read_all(run))) and time.monotonic() < deadline:
             time.sleep(0.5)
         return loss
+
+
+@dataclass
+class MalformedResult:
+    """A request succeeds with a result that it cannot have, such as two rows for one primary key."""
+
+    def __call__(self, run: Run) -> str | None:
+        def first() -> str | None:
+            return next((f"{it.op['op']} {it.op['key']!r} got a malformed result: {it.malformed!r}" for it in run.records if it.malformed), None)
+
+        run.settle()
+        for _, thread in run.pending:
+            thread.join()
+        try:
+            if not first():
+                read_all(run)
+        except NotReached:
+            if not first():
+                raise
+        return first()
 
 
 @dataclass

@@ -10,7 +10,7 @@ import socket
 from typing import Any, Callable, NamedTuple
 from urllib.parse import urljoin, urlsplit
 
-from .common import Json, with_secrets
+from .common import Json, single, with_secrets
 
 
 class Response(NamedTuple):
@@ -66,8 +66,10 @@ def parsed(text: str) -> Any:
 
 def results(response: Response, place: Json) -> list[str]:
     """Returns the texts that the header, the pointer and the pattern of `place` select."""
-    source = response.header(place["header"]) if "header" in place else response.body.decode("utf-8-sig", "replace").strip()
-    items = [parsed(source) if "pointer" in place or source.startswith('"') else source]
+    headers = [value for name, value in response.headers if name.lower() == place.get("header", "").lower()]
+    sources = headers if "header" in place else [response.body.decode("utf-8-sig", "replace").strip()]
+    # As in a simulation, a pointer into anything but JSON is an error.
+    items = [json.loads(it) if "pointer" in place else parsed(it) if it.startswith('"') else it for it in sources if it]
     for token in place.get("pointer", "").split("/")[1:]:
         entries = [entry for it in items if isinstance(it, (dict, list)) for entry in (it.items() if isinstance(it, dict) else enumerate(it))]
         items = [value for key, value in entries if token in ("*", str(key).replace("~", "~0").replace("/", "~1"))]
@@ -85,5 +87,9 @@ def result(meaning: str, response: Response, template: Json) -> object:
     if returns == "list":
         return [member for it in texts for member in (parsed(it) if isinstance(parsed(it), list) else re.findall(r"[^\s,]+", it))]
     if returns == "flag":
-        return meaning == "ok" and (not place or [it.lower() for it in texts[:1]] in (["true"], ["1"]))
-    return texts[0] if texts else None
+        if meaning != "ok" or not place:
+            return meaning == "ok"
+        if (flag := (single(texts) or "false").lower()) not in ("true", "1", "false", "0"):
+            raise OSError(f"the result must be true or false, found {flag[:40]!r}")
+        return flag in ("true", "1")
+    return single(texts)

@@ -32,14 +32,19 @@ pub(crate) struct HttpResponse {
 
 impl HttpResponse {
     pub(crate) fn header(&self, name: &str) -> Option<&str> {
-        let mut headers = self.headers.iter();
-        let found = headers.find(|(known, _)| known.eq_ignore_ascii_case(name));
-        found.map(|(_, value)| value.trim())
+        self.headers(name).next()
+    }
+
+    /// Returns the value of each header called `name`.
+    pub(super) fn headers<'r>(&'r self, name: &str) -> impl Iterator<Item = &'r str> {
+        let all = self.headers.iter();
+        let own = all.filter(move |(known, _)| known.eq_ignore_ascii_case(name));
+        own.map(|(_, value)| value.trim())
     }
 
     /// Returns whether the header `name` lists `token`.
     fn lists(&self, name: &str, token: &str) -> bool {
-        let mut tokens = self.header(name).unwrap_or_default().split(',');
+        let mut tokens = self.headers(name).flat_map(|value| value.split(','));
         tokens.any(|listed| listed.trim().eq_ignore_ascii_case(token))
     }
 }
@@ -58,7 +63,8 @@ impl fmt::Display for HttpResponse {
             "" => Ok(()),
             // An error page adds nothing to the status.
             page if page.starts_with("<!") && self.status >= 400 => Ok(()),
-            body => write!(f, ": {}", &body[..body.floor_char_boundary(160)]),
+            // The sender shortens an error, once it has hidden the secrets in it.
+            body => write!(f, ": {body}"),
         }
     }
 }
@@ -118,6 +124,9 @@ impl Connection {
         } else if response.lists("transfer-encoding", "chunked") {
             self.chunks().await?
         } else if let Some(length) = response.header("content-length") {
+            if response.headers("content-length").any(|it| it != length) {
+                return Err(malformed("it has different values of Content-Length"));
+            }
             let length = length
                 .parse()
                 .map_err(|_| malformed("invalid Content-Length"))?;

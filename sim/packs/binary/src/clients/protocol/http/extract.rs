@@ -8,13 +8,16 @@ use base64::{
 };
 use serde_json::Value as Json;
 
-/// Returns the result as a string, or null if there is none.
+/// Returns the result as a string, or null if there is none. Several results are returned as a list.
 pub(super) fn single(
     extractor: Option<&Extractor>,
     response: &HttpResponse,
 ) -> Result<Json, String> {
-    let items = items(extractor, response)?;
-    Ok(items.into_iter().next().map_or(Json::Null, Json::String))
+    let mut items = items(extractor, response)?;
+    Ok(match items.len() {
+        0 | 1 => items.pop().into(),
+        _ => items.into(),
+    })
 }
 
 /// Returns the result as a boolean if it is one. Some services omit a field that is false.
@@ -23,8 +26,9 @@ pub(super) fn flag(extractor: Option<&Extractor>, response: &HttpResponse) -> Re
     Ok(
         match value.as_str().map(str::to_ascii_lowercase).as_deref() {
             Some("true" | "1") => Json::Bool(true),
-            Some("false" | "0") | None => Json::Bool(false),
-            Some(_) => value,
+            Some("false" | "0") => Json::Bool(false),
+            None if value.is_null() => Json::Bool(false),
+            _ => value,
         },
     )
 }
@@ -50,26 +54,25 @@ pub(super) fn list(extractor: Option<&Extractor>, response: &HttpResponse) -> Re
 
 /// Returns the text of everything that the extractor selects, except what is empty or null.
 fn items(extractor: Option<&Extractor>, response: &HttpResponse) -> Result<Vec<String>, String> {
-    let source = match extractor.and_then(|it| it.header.as_ref()) {
-        Some(name) => response.header(&name.0).unwrap_or_default(),
-        None => response.body.trim_start_matches('\u{feff}').trim(),
+    let sources = match extractor.and_then(|it| it.header.as_ref()) {
+        Some(name) => response.headers(&name.0).collect(),
+        None => vec![response.body.trim_start_matches('\u{feff}').trim()],
     };
-    let mut items = match (
-        extractor.and_then(|it| it.pointer.as_ref()),
-        serde_json::from_str(source),
-    ) {
-        (Some(pointer), Ok(document)) => select(&document, &pointer.0)
-            .into_iter()
-            .map(text)
-            .collect(),
-        (Some(_), Err(_)) if !source.is_empty() => {
-            return Err(format!(
-                "`pointer` needs JSON, but the response was {response}"
-            ));
+    let (pointer, mut items) = (extractor.and_then(|it| it.pointer.as_ref()), Vec::new());
+    for source in sources {
+        match (pointer, serde_json::from_str(source)) {
+            (Some(pointer), Ok(document)) => {
+                items.extend(select(&document, &pointer.0).into_iter().map(text));
+            }
+            (Some(_), Err(_)) if !source.is_empty() => {
+                return Err(format!(
+                    "`pointer` needs JSON, but the response was {response}"
+                ));
+            }
+            (None, Ok(Json::String(content))) => items.push(content),
+            _ => items.push(source.to_string()),
         }
-        (None, Ok(Json::String(content))) => vec![content],
-        _ => vec![source.to_string()],
-    };
+    }
     if let Some(regex) = extractor.and_then(|it| it.regex.as_ref()) {
         let matches = items.iter().flat_map(|item| regex.0.captures_iter(item));
         let group = usize::from(regex.0.captures_len() > 1);

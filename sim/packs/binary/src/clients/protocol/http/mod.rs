@@ -11,6 +11,7 @@ mod tests;
 pub(super) use network::Network;
 pub(super) use pool::Pool;
 pub(crate) use render::HttpRequest;
+pub(super) use render::sends_numbers;
 
 use super::sender::{Attempted, RequestClient};
 use crate::file::{Fields, Http, Meaning, NodeInfo, RequestTemplate};
@@ -230,7 +231,8 @@ fn result(
     response: &HttpResponse,
 ) -> Result<Response, String> {
     let extractor = template.value.as_ref();
-    let value = match request.operation().returns {
+    let returns = request.operation().returns;
+    let value = match returns {
         Returns::Set | Returns::List | Returns::Counts => extract::list(extractor, response)?,
         Returns::Value | Returns::Count => extract::single(extractor, response)?,
         Returns::Applied | Returns::Grant if extractor.is_some() => {
@@ -238,12 +240,22 @@ fn result(
         }
         _ => Json::Bool(true),
     };
+    let several = |key: &str, found: &Json| Response::Malformed {
+        problem: format!("`{key}` must select one result, found {found}"),
+        may_be_misread: true,
+    };
+    if value.is_array() && !matches!(returns, Returns::Set | Returns::List | Returns::Counts) {
+        return Ok(several("value", &value));
+    }
     let result = Response::from_json(request, Some(&value)).map_err(|expected| {
         format!("the result must be {expected}, so check `value`; the response was {response}")
     })?;
     match &template.token {
         Some(extractor) if result == Response::Applied(true) => {
             let token = extract::single(Some(extractor), response)?;
+            if token.is_array() {
+                return Ok(several("token", &token));
+            }
             let problem = || format!("`token` found no integer; the response was {response}");
             Response::from_token(&token).ok_or_else(problem)
         }

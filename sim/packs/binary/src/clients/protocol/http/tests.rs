@@ -89,6 +89,8 @@ fn results_are_extracted() {
             json!("7"),
         ),
         (r"regex: 'v=(\d+)'", "k=1 v=7", json!("7")),
+        (r"regex: '\d+'", "k=1 v=7", json!(["1", "7"])),
+        ("pointer: /*", "[7, 7]", json!(["7", "7"])),
     ] {
         let found = extract::single(Some(&parse(keys)), &response(body));
         assert_eq!(found, Ok(expected), "{keys} in {body}");

@@ -82,6 +82,10 @@ fn result(request: &Request, fields: &Map<String, Json>) -> Result<Attempted, St
         None => "the client program gave no `error`".to_string(),
     };
     match given("outcome").and_then(Json::as_str) {
+        // Some languages print an empty string for a field that is not set.
+        Some("ok") if given("error").is_some_and(|it| it.as_str() != Some("")) => {
+            return Err("an `ok` outcome must have no `error`".to_string());
+        }
         Some("ok") => {}
         Some("fail") => return Ok(Err(AttemptError::Retryable(error()))),
         Some("unknown") => return Ok(Err(AttemptError::Unknown(error()))),
@@ -96,5 +100,24 @@ fn result(request: &Request, fields: &Map<String, Json>) -> Result<Attempted, St
             Response::from_token(token).ok_or("`token` must be an integer")?,
         )),
         _ => Ok(Ok(response)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_success_with_an_error_is_rejected() {
+        let read = json!({ "workload": "register", "op": "read" });
+        let read: Request = serde_json::from_value(read).unwrap();
+        for (error, is_accepted) in [
+            (json!(null), true),
+            (json!(""), true),
+            (json!("eof"), false),
+        ] {
+            let line = json!({ "outcome": "ok", "value": null, "error": error }).to_string();
+            assert_eq!(outcome(1, &read, &[], &line).is_ok(), is_accepted, "{line}");
+        }
     }
 }

@@ -13,15 +13,18 @@ pub(super) fn item(value: &str) -> String {
     escape(value) + ","
 }
 
-pub(super) fn items(text: &str) -> impl Iterator<Item = String> {
+/// Returns the values in `text`, or `None` if the last one is incomplete.
+pub(super) fn items(text: &str) -> Option<Vec<String>> {
     let all = text.split_terminator(',');
-    all.map(|it| percent_decode_str(it).decode_utf8_lossy().into_owned())
+    let decoded = all.map(|it| percent_decode_str(it).decode_utf8_lossy().into_owned());
+    (text.is_empty() || text.ends_with(',')).then(|| decoded.collect())
 }
 
-/// Returns the values that an operation has read, in the form of a client program's result.
-pub(super) fn to_result(returns: Returns, values: Vec<String>) -> Json {
+/// Returns the values that an operation has read, in the form of a client program's result. Several
+/// values remain a list even if the operation returns one, so that none is dropped.
+pub(super) fn to_result(returns: Returns, mut values: Vec<String>) -> Json {
     match returns {
-        Returns::Value | Returns::Count => values.into_iter().next().into(),
+        Returns::Value | Returns::Count if values.len() <= 1 => values.pop().into(),
         _ => values.into(),
     }
 }

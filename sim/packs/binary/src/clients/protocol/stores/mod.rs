@@ -1,7 +1,8 @@
 //! The built-in clients for Redis, SQL and S3.
 //!
 //! Each performs every generic workload that its protocol can express. An error counts as a failure
-//! only if the protocol's documentation rules out an effect, and is otherwise unknown.
+//! only if the protocol's documentation rules out an effect, and is otherwise unknown. A success whose
+//! result the operation cannot have is [malformed](Response::Malformed), which a checker reports.
 
 mod items;
 pub(crate) mod redis;
@@ -23,7 +24,6 @@ use s3::S3Client;
 use serde_json::Value as Json;
 use sql::SqlClient;
 use squall_generic::{Action, Guarantee, Request, Response};
-use squall_run::retry::AttemptError::Unknown;
 use std::{net::SocketAddr, time::Duration};
 
 pub(super) struct StoreClient {
@@ -86,7 +86,8 @@ pub(crate) fn suits_a_replica(request: &Request) -> bool {
 }
 
 /// Converts a result that has the form of a client program's.
-fn response(request: &Request, value: &Json) -> Attempted {
-    Response::from_json(request, Some(value))
-        .map_err(|expected| Unknown(format!("the result must be {expected}, found {value}")))
+fn response(request: &Request, value: &Json) -> Response {
+    Response::from_json(request, Some(value)).unwrap_or_else(|expected| {
+        Response::malformed(format!("the result must be {expected}, found {value}"))
+    })
 }

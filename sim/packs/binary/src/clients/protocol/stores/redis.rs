@@ -13,10 +13,12 @@ use redis_protocol::resp2::{
     encode::encode,
     types::{OwnedFrame as Frame, Resp2Frame as _},
 };
-use serde_json::Value as Json;
+use serde::Serialize;
+use serde_json::{Value as Json, json};
+use squall_collections::DynSort as _;
 use squall_env::LocalInstant;
 use squall_generic::{Request, Response, Returns};
-use squall_run::retry::AttemptError::{self, Retryable, Unknown};
+use squall_run::retry::AttemptError::{self, Permanent, Retryable, Unknown};
 use std::{collections::BTreeMap, net::SocketAddr};
 
 /// The number of servers that one attempt visits.
@@ -96,6 +98,48 @@ pub(crate) fn command(request: &Request) -> Vec<String> {
     }
 }
 
+/// The replies that a command can have.
+#[derive(Clone, Copy, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Shape {
+    Ok,
+    OkOrNil,
+    Nil,
+    ZeroOrOne,
+    Integer,
+    TextOrNil,
+    Array,
+}
+
+impl Shape {
+    /// Returns the shape of the reply to the [`command`] of `request`.
+    pub(crate) fn of(request: &Request) -> Shape {
+        match request.names() {
+            (_, "write") => Shape::Ok,
+            (_, "acquire") => Shape::OkOrNil,
+            (_, "release") => Shape::Nil,
+            (_, "cas" | "delete" | "add" | "transfer") => Shape::ZeroOrOne,
+            (_, "increment" | "enqueue" | "append") => Shape::Integer,
+            ("register" | "counter" | "queue", _) => Shape::TextOrNil,
+            _ => Shape::Array,
+        }
+    }
+
+    /// Fails with a description of this shape, unless `reply` has it.
+    fn check(self, reply: &Json) -> Result<(), &'static str> {
+        let (fits, expected) = match self {
+            Shape::Ok => (*reply == "OK", "OK"),
+            Shape::OkOrNil => (*reply == "OK" || reply.is_null(), "OK or nil"),
+            Shape::Nil => (reply.is_null(), "nil"),
+            Shape::ZeroOrOne => (*reply == 0 || *reply == 1, "0 or 1"),
+            Shape::Integer => (reply.is_i64(), "an integer"),
+            Shape::TextOrNil => (reply.is_string() || reply.is_null(), "a string or nil"),
+            Shape::Array => (reply.is_array(), "an array"),
+        };
+        if fits { Ok(()) } else { Err(expected) }
+    }
+}
+
 /// Returns the error codes which show that `command` had no effect.
 pub(crate) fn failures(command: &[String]) -> impl Iterator<Item = &'static str> {
     let is_script = command[0] == "EVAL";
@@ -113,16 +157,17 @@ pub(crate) fn login(options: &RedisOptions, values: &Values) -> Vec<String> {
 /// A server's reply, or the text of its error.
 type Reply = Result<Json, String>;
 
-fn to_reply(frame: Frame) -> Reply {
-    Ok(match frame {
-        Frame::Error(text) => return Err(text),
+/// An error inside an array shows nothing about the command's effect, so it becomes an invalid item.
+fn to_json(frame: Frame) -> Json {
+    match frame {
+        Frame::Error(text) => json!({ "error": text }),
         Frame::SimpleString(bytes) | Frame::BulkString(bytes) => {
             String::from_utf8_lossy(&bytes).into()
         }
         Frame::Integer(number) => number.into(),
-        Frame::Array(items) => items.into_iter().map(to_reply).collect::<Result<_, _>>()?,
+        Frame::Array(items) => items.into_iter().map(to_json).collect(),
         Frame::Null => Json::Null,
-    })
+    }
 }
 
 async fn call(stream: &mut Stream, words: &[impl AsRef<str>]) -> Result<Reply, String> {
@@ -135,41 +180,81 @@ async fn call(stream: &mut Stream, words: &[impl AsRef<str>]) -> Result<Reply, S
         let decoded = decode(buffer).map_err(|_| "the response is not in Redis's protocol")?;
         Ok(decoded.map(|(frame, length)| {
             buffer.advance(length);
-            to_reply(frame)
+            frame
         }))
     };
-    stream.receive(next).await
+    let frame = stream.receive(next).await?;
+    // The next command would take the rest for its own reply.
+    if stream.has_unread() {
+        return Err("the server sent more than one reply".to_string());
+    }
+    Ok(match frame {
+        Frame::Error(text) => Err(text),
+        frame => Ok(to_json(frame)),
+    })
 }
 
-fn text(value: &Json) -> String {
-    value
-        .as_str()
-        .map_or_else(|| value.to_string(), String::from)
+/// Joins the host and the port in a reply.
+fn endpoint(host: &Json, port: &Json) -> Option<String> {
+    let port = port.as_u64().or_else(|| port.as_str()?.parse().ok())?;
+    Some(format!("{}:{port}", host.as_str()?))
+}
+
+/// Returns the name of the primary to use among those that a sentinel has `watched`. The order of its
+/// list differs between sentinels, and any choice would leave the others untested without a sign.
+fn choose_primary<'n>(
+    watched: &'n Json,
+    named: Option<&'n str>,
+) -> Result<&'n str, AttemptError<String>> {
+    let names = (watched.as_array()).and_then(|it| it.iter().map(Json::as_str).collect());
+    let mut names: Vec<&str> = names
+        .ok_or_else(|| Retryable(format!("the sentinel listed {watched} as its primaries")))?;
+    names.dyn_sort();
+    let all = names.join(", ");
+    match (named, &names[..]) {
+        (_, []) => Err(Retryable("the sentinel watches no primary".to_string())),
+        (None, [only]) => Ok(only),
+        (Some(name), _) if names.contains(&name) => Ok(name),
+        (Some(name), _) => Err(Permanent(format!(
+            "`primary` is `{name}`, but the sentinel watches {all}"
+        ))),
+        (None, _) => Err(Permanent(format!(
+            "the sentinel watches several primaries ({all}): name one with \
+             `protocol: {{ redis: {{ primary: NAME }} }}`"
+        ))),
+    }
 }
 
 /// Returns the host and the port of the primary, unless this server may serve `request` itself.
 /// A failover can change a server's role without closing its connections.
-async fn referral(stream: &mut Stream, request: &Request) -> Result<Option<String>, String> {
-    let role = match call(stream, &["ROLE"]).await? {
+async fn referral(
+    stream: &mut Stream,
+    request: &Request,
+    primary: Option<&str>,
+) -> Result<Option<String>, AttemptError<String>> {
+    let role = match call(stream, &["ROLE"]).await.map_err(Retryable)? {
         // A compatible server without replication may lack this command.
         Err(error) if error.starts_with("ERR") => return Ok(None),
-        reply => reply?,
+        reply => reply.map_err(Retryable)?,
     };
-    let primary = match role[0].as_str() {
-        Some("slave") if suits_a_replica(request) => {
+    // The second name of each role is that of a compatible server.
+    let found = match role[0].as_str() {
+        Some("master" | "active-replica") => return Ok(None),
+        Some("slave" | "replica") if suits_a_replica(request) => {
             // Only a replica in a cluster needs this command, and accepts it.
-            _ = call(stream, &["READONLY"]).await?;
+            _ = call(stream, &["READONLY"]).await.map_err(Retryable)?;
             return Ok(None);
         }
-        Some("slave") => [&role[1], &role[2]].map(text),
+        Some("slave" | "replica") => endpoint(&role[1], &role[2]),
         Some("sentinel") => {
-            let query = ["SENTINEL", "GET-MASTER-ADDR-BY-NAME", &text(&role[1][0])];
-            let found = call(stream, &query).await??;
-            [&found[0], &found[1]].map(text)
+            let name = choose_primary(&role[1], primary)?;
+            let reply = call(stream, &["SENTINEL", "GET-MASTER-ADDR-BY-NAME", name]).await;
+            let address = reply.flatten().map_err(Retryable)?;
+            endpoint(&address[0], &address[1])
         }
-        _ => return Ok(None),
+        _ => None,
     };
-    Ok(Some(primary.join(":")))
+    (found.map(Some)).ok_or_else(|| Retryable(format!("the reply {role} leads to no primary")))
 }
 
 /// The result of contacting one server.
@@ -181,6 +266,8 @@ enum Visit {
 
 pub(super) struct RedisClient {
     login: Vec<String>,
+    /// The name under which sentinels watch the primary, if the system file states it.
+    primary: Option<String>,
     idle: BTreeMap<SocketAddr, Stream>,
 }
 
@@ -188,6 +275,7 @@ impl RedisClient {
     pub(super) fn new(options: &RedisOptions, values: &Values) -> RedisClient {
         RedisClient {
             login: login(options, values),
+            primary: options.primary.as_ref().map(|it| it.expand(values)),
             idle: BTreeMap::new(),
         }
     }
@@ -230,8 +318,12 @@ impl RedisClient {
         let command = command(request);
         let describe = |error: String| format!("{} on {address}: {error}", command[0]);
         let mut stream = (self.connect(net, address, deadline).await).map_err(Retryable)?;
-        let referral = referral(&mut stream, request).await;
-        if let Some(primary) = referral.map_err(|it| Retryable(describe(it)))? {
+        let referral = referral(&mut stream, request, self.primary.as_deref()).await;
+        let referral = referral.map_err(|error| match error {
+            Retryable(error) => Retryable(format!("ROLE on {address}: {error}")),
+            other => other,
+        });
+        if let Some(primary) = referral? {
             self.idle.insert(address, stream);
             return Ok(Visit::Referred(primary, false));
         }
@@ -267,7 +359,7 @@ impl RedisClient {
         let mut next = (address, false);
         for _ in 0..VISITS_MAX {
             let (target, is_asking) = match self.visit((net, request), next, deadline).await? {
-                Visit::Served(value) => return result(request, &value),
+                Visit::Served(value) => return Ok(result(request, &value)),
                 Visit::Referred(target, is_asking) => (target, is_asking),
             };
             let found = target.rsplit_once(':').and_then(|(host, port)| match host {
@@ -283,10 +375,62 @@ impl RedisClient {
     }
 }
 
-fn result(request: &Request, value: &Json) -> Attempted {
+fn result(request: &Request, value: &Json) -> Response {
+    // A transaction has the list for each read, and its new length for each append.
+    let steps = request.steps.iter().enumerate().map(|(index, step)| {
+        let shape = match step.op {
+            "read" => Shape::Array,
+            _ => Shape::Integer,
+        };
+        (shape, &value[index])
+    });
+    for (shape, reply) in [(Shape::of(request), value)].into_iter().chain(steps) {
+        if let Err(expected) = shape.check(reply) {
+            return Response::malformed(format!("the reply must be {expected}, found {reply}"));
+        }
+    }
     match request.operation().returns {
-        Returns::Applied | Returns::Grant => Ok(Response::Applied(*value == 1 || *value == "OK")),
-        Returns::Removal if *value == 0 => Ok(Response::Absent),
+        Returns::Applied | Returns::Grant => Response::Applied(*value == 1 || *value == "OK"),
+        Returns::Removal if *value == 0 => Response::Absent,
         _ => response(request, value),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reply_of_another_shape_is_malformed() {
+        let error = json!({ "error": "LOADING" });
+        for (workload, op, right, wrong) in [
+            ("register", "write", json!("OK"), json!("QUEUED")),
+            ("register", "read", json!(null), json!(["1", "2"])),
+            ("register", "cas", json!(0), json!(null)),
+            ("register", "delete", json!(1), json!(2)),
+            ("set", "add", json!(1), json!("OK")),
+            ("set", "read", json!([]), json!(null)),
+            ("set", "read", json!(["1"]), json!(["1", error])),
+            ("counter", "increment", json!(3), json!(null)),
+            ("counter", "read", json!("3"), json!("three")),
+            ("lock", "acquire", json!(null), json!(1)),
+            ("lock", "release", json!(null), json!("OK")),
+            (
+                "bank",
+                "read",
+                json!(["1", "9"]),
+                json!(["1", "9", "1", "8"]),
+            ),
+            ("list-append", "txn", json!([2]), json!([null])),
+        ] {
+            let mut request = json!({ "workload": workload, "op": op });
+            if op == "txn" {
+                request["steps"] = json!([{ "op": "append", "key": "k", "value": "1" }]);
+            }
+            let request: Request = serde_json::from_value(request).unwrap();
+            let found = [right, wrong]
+                .map(|reply| matches!(result(&request, &reply), Response::Malformed { .. }));
+            assert_eq!(found, [false, true], "{workload} {op}");
+        }
     }
 }

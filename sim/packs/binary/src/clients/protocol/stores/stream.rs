@@ -40,6 +40,11 @@ impl Stream {
         self.buffer.is_empty() && is_silent(&mut self.stream).await
     }
 
+    /// Returns whether bytes have arrived that no message has taken.
+    pub(super) fn has_unread(&self) -> bool {
+        !self.buffer.is_empty()
+    }
+
     pub(super) async fn send(&mut self, bytes: &[u8]) -> Result<(), String> {
         let sent = self.net.until(self.deadline, self.stream.write_all(bytes));
         (sent.await.ok_or(TIMED_OUT)?).map_err(|error| error.to_string())

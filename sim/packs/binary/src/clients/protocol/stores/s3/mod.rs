@@ -1,6 +1,7 @@
 //! The client for S3. Registers and sets need only plain requests. Every other operation reads an
 //! object, and replaces it on condition that it has not changed.
 
+mod listing;
 mod objects;
 mod signature;
 
@@ -17,12 +18,15 @@ use crate::{
     file::S3Options,
     template::Values,
 };
-use serde_json::Value as Json;
+use listing::{Listed, Page};
+use squall_collections::DynSort as _;
 use squall_env::LocalInstant;
 use squall_generic::{Request, Response};
 use squall_machine::WALL_START;
 use squall_run::retry::AttemptError::{self, Permanent, Retryable, Unknown};
 use std::{
+    cmp::Reverse,
+    collections::BTreeSet,
     net::SocketAddr,
     time::{Duration, SystemTime},
 };
@@ -59,6 +63,16 @@ fn elements(response: &HttpResponse, name: &str) -> Option<Vec<String>> {
     Some(all.map(|it| it.text().unwrap_or_default().into()).collect())
 }
 
+/// Returns whether `response` reports the success of the whole request. S3 can send an error with the
+/// status 200. No object that the client writes looks like one.
+fn is_success(response: &HttpResponse) -> bool {
+    let is_error = || {
+        let document = roxmltree::Document::parse(&response.body);
+        document.is_ok_and(|it| it.root_element().tag_name().name() == "Error")
+    };
+    matches!(response.status, 200 | 201 | 204) && !(response.body.contains("<Error") && is_error())
+}
+
 /// A response, with the code of its error.
 struct Reply {
     response: HttpResponse,
@@ -74,7 +88,7 @@ impl Reply {
             code,
             context,
         } = self;
-        if (200..300).contains(&response.status) {
+        if is_success(&response) {
             return Ok(response);
         }
         let text = match elements(&response, "Message") {
@@ -94,7 +108,7 @@ impl Reply {
 
     /// Like [`success`](Self::success), but returns `None` for a missing object.
     fn found(self) -> Result<Option<HttpResponse>, Failure> {
-        if self.code == "NoSuchKey" {
+        if self.code == "NoSuchKey" && self.response.status == 404 {
             return Ok(None);
         }
         self.success().map(Some)
@@ -119,6 +133,10 @@ pub(super) struct S3Client {
     creation: (Duration, Option<LocalInstant>),
     /// The object on which to test whether the store obeys conditions, until it has.
     condition_test: Option<String>,
+    /// The sets of which one read has listed only objects that could be fetched.
+    intact_sets: BTreeSet<String>,
+    /// The objects of sets that have been fetched, so that the next read can continue.
+    fetched: BTreeSet<String>,
 }
 
 /// One attempt at one node.
@@ -144,6 +162,8 @@ impl S3Client {
             date_offset: date.map_or(0, |it| it.as_nanos() as i64 - WALL_START),
             creation: (CREATION_TURN * (ordinal.saturating_sub(1) % 8), None),
             condition_test: Some(format!("conditions{ordinal}")),
+            intact_sets: BTreeSet::new(),
+            fetched: BTreeSet::new(),
         }
     }
 
@@ -167,7 +187,7 @@ impl S3Client {
         };
         match (plain, request.names()) {
             (None, _) => attempt.update(request).await,
-            (Some(_), ("set", "read")) => response(request, &attempt.members(&request.key).await?),
+            (Some(_), ("set", "read")) => attempt.members(request).await,
             (Some(plain), (_, "read")) => {
                 let found = attempt.send(&plain).await?.found()?;
                 Ok(Response::Value(found.map(|it| it.body)))
@@ -208,6 +228,7 @@ impl Attempt<'_> {
         if response.status >= 300 && request.body.is_some() {
             client.close();
         }
+        // A code that contradicts the status decides nothing.
         let code = (response.status >= 300).then(|| elements(&response, "Code"));
         Ok(Reply {
             code: code.flatten().unwrap_or_default().concat(),
@@ -229,26 +250,78 @@ impl Attempt<'_> {
         Ok(reply)
     }
 
-    async fn members(&mut self, key: &str) -> Result<Json, Failure> {
-        let (mut all, mut token) = (Vec::new(), None);
+    /// Returns the objects on all pages of the listing of the set `key`.
+    async fn list(&mut self, key: &str) -> Result<Vec<Listed>, Failure> {
+        let (mut all, mut cursors) = (Vec::new(), Vec::new());
         loop {
-            let request = self.client.bucket.list(key, token.as_deref());
-            let page = self.send(&request).await?.success()?;
-            let malformed = || Unknown(format!("{request} returned no listing: {page}"));
-            elements(&page, "ListBucketResult")
-                .filter(|it| !it.is_empty())
-                .ok_or_else(malformed)?;
-            all.extend(
-                elements(&page, "Key")
-                    .iter()
-                    .flatten()
-                    .map(|it| objects::member(it)),
-            );
-            token = elements(&page, "NextContinuationToken").and_then(|mut it| it.pop());
-            if token.as_ref().is_none_or(String::is_empty) {
-                return Ok(all.into());
+            let request = self.client.bucket.list(key, cursors.last());
+            let response = self.send(&request).await?.success()?;
+            let invalid = |problem: &str| {
+                Unknown(format!(
+                    "{request} returned an invalid page, because {problem}: {response}"
+                ))
+            };
+            let page = Page::parse(&response.body).map_err(|it| invalid(&it))?;
+            all.extend(page.objects);
+            match page.next {
+                Some(next) if cursors.contains(&next) => {
+                    return Err(invalid("it leads to an earlier one"));
+                }
+                Some(next) => cursors.push(next),
+                None => return Ok(all),
             }
         }
+    }
+
+    /// Reads a set. Fetching all objects in every read would take quadratic time, so a client does
+    /// that only until it has once found them all. This covers the final reads, which have a new client.
+    ///
+    /// A large set must not look like an outage, so a read spends only half of its time on this. It
+    /// starts with the newest members, which a crash is most likely to damage.
+    async fn members(&mut self, request: &Request) -> Attempted {
+        let (key, mut listed) = (&request.key, Vec::new());
+        for Listed { name, size } in self.list(key).await? {
+            let Some(member) = objects::member(key, &name) else {
+                let problem = format!("the listing of `{key}/` has the object {name:?}");
+                return Ok(Response::malformed(problem));
+            };
+            if let Some(size) = size.filter(|it| *it != member.len()) {
+                let problem = format!("{name:?} has {size} bytes instead of {}", member.len());
+                return Ok(Response::malformed(problem));
+            }
+            listed.push((name, member));
+        }
+        // A value starts with its client's serial number.
+        listed.dyn_sort_by_key(|(_, member)| {
+            Reverse(member.trim_end_matches('x').parse::<u64>().ok())
+        });
+        let now = self.net.now();
+        let until = now + self.deadline.since(now) / 2;
+        let (mut members, mut is_intact) = (Vec::new(), true);
+        for (name, member) in listed {
+            let is_known =
+                self.client.intact_sets.contains(key) || self.client.fetched.contains(&name);
+            if !is_known && self.net.now() < until {
+                let read = self.client.bucket.listed(&name);
+                let Some(object) = self.send(&read).await?.found()? else {
+                    // The checkers decide whether this member may be missing.
+                    is_intact = false;
+                    continue;
+                };
+                if object.body != member {
+                    let problem = format!("{read} returned the invalid text {:?}", object.body);
+                    return Ok(Response::malformed(problem));
+                }
+                self.client.fetched.insert(name);
+            } else {
+                is_intact &= is_known;
+            }
+            members.push(member);
+        }
+        if is_intact {
+            self.client.intact_sets.insert(key.clone());
+        }
+        Ok(response(request, &members.into()))
     }
 
     /// Fails if the store ignores conditions, which would otherwise look like lost updates.
@@ -285,10 +358,12 @@ impl Attempt<'_> {
                 .and_then(Reply::found)
                 .map_err(harmless)?;
             let text = found.as_ref().map_or("", |it| &it.body);
-            let invalid = || Retryable(format!("{read} returned the invalid text {text:?}"));
-            let (new, result) = objects::apply(request, text).ok_or_else(invalid)?;
+            let Some((new, result)) = objects::apply(request, text) else {
+                let problem = format!("{read} returned the invalid text {text:?}");
+                return Ok(Response::malformed(problem));
+            };
             let Some(new) = new else {
-                return response(request, &result);
+                return Ok(response(request, &result));
             };
             self.require_conditions().await.map_err(harmless)?;
             let mut write = self.client.bucket.object("PUT", &request.key, Some(&new));
@@ -306,7 +381,7 @@ impl Attempt<'_> {
                 "NoSuchKey",
             ];
             if !has_changed.contains(&&*reply.code) {
-                return reply.success().and_then(|_| response(request, &result));
+                return reply.success().map(|_| response(request, &result));
             }
         }
     }

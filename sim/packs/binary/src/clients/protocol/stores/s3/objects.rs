@@ -1,5 +1,6 @@
 //! The objects that hold the data of the generic workloads.
 
+use super::listing::Cursor;
 use crate::clients::protocol::{
     HttpRequest,
     stores::items::{item, items, to_result},
@@ -41,15 +42,21 @@ impl Bucket {
         self.request(method, &format!("/{}", encode(key)), body)
     }
 
+    /// Returns the request for an object that a listing has named.
+    pub(super) fn listed(&self, name: &str) -> HttpRequest {
+        let path = Vec::from_iter(name.split('/').map(encode)).join("/");
+        self.request("GET", &format!("/{path}"), None)
+    }
+
     /// Returns the request for a page of the members of the set `key`.
-    pub(super) fn list(&self, key: &str, token: Option<&str>) -> HttpRequest {
-        let token = token.map(|it| format!("continuation-token={}&", encode(it)));
-        let query = format!(
-            "?{}list-type=2&prefix={}%2F",
-            token.unwrap_or_default(),
-            encode(key)
-        );
-        self.request("GET", &query, None)
+    pub(super) fn list(&self, key: &str, cursor: Option<&Cursor>) -> HttpRequest {
+        // A signature requires the parameters in alphabetical order.
+        let start = match cursor {
+            None => "list-type=2".to_string(),
+            Some(Cursor::Token(it)) => format!("continuation-token={}&list-type=2", encode(it)),
+            Some(Cursor::Marker(it)) => format!("marker={}", encode(it)),
+        };
+        self.request("GET", &format!("?{start}&prefix={}%2F", encode(key)), None)
     }
 
     /// Returns the request that performs `request`, unless that takes a conditional write.
@@ -71,47 +78,62 @@ impl Bucket {
     }
 }
 
-/// Returns the member of a set that the object `name` represents. Any other name is returned as it is.
-pub(super) fn member(name: &str) -> String {
-    let parts = name.split_once('/').and_then(|it| it.1.rsplit_once('~'));
-    let padded = parts.and_then(|(start, padding)| {
-        let padding = padding.parse::<u32>().ok().filter(|it| *it <= 1 << 24)?;
-        Some(start.to_string() + &"x".repeat(padding as usize))
-    });
-    padded.unwrap_or_else(|| name.to_string())
+/// Returns the member of the set `key` that the object `name` represents, if it can be one.
+pub(super) fn member(key: &str, name: &str) -> Option<String> {
+    let own = name.strip_prefix(key)?.strip_prefix('/')?;
+    let (start, padding) = own.rsplit_once('~')?;
+    let padding = padding.parse::<usize>().ok().filter(|it| *it <= 1 << 24)?;
+    Some(start.to_string() + &"x".repeat(padding))
+}
+
+/// Returns the balance of each account in `values`, unless one is incomplete or repeated.
+fn balances(values: &[String]) -> Option<BTreeMap<i64, i64>> {
+    let pairs = values.as_chunks::<2>().0.iter();
+    let pairs = pairs.map(|[account, balance]| account.parse().ok().zip(balance.parse().ok()));
+    let balances: BTreeMap<i64, i64> = pairs.collect::<Option<_>>()?;
+    (balances.len() * 2 == values.len()).then_some(balances)
 }
 
 /// Performs `request` on an object that holds `text`. Returns the new text, if the object changes,
 /// and the result. `None` means that the text is invalid.
 pub(super) fn apply(request: &Request, text: &str) -> Option<(Option<String>, Json)> {
     let (Request { value, owner, .. }, returns) = (request, request.operation().returns);
-    let is_free = text.is_empty() || text.starts_with(',');
+    // A register holds its value as it is.
+    let mut values = match request.workload {
+        "register" => Vec::new(),
+        _ => items(text)?,
+    };
+    // A lock has its holder, or an empty item and the owner that released it last.
+    let is_free = || match &values[..] {
+        [] => Some(true),
+        [holder] if !holder.is_empty() => Some(false),
+        [holder, _] if holder.is_empty() => Some(true),
+        _ => None,
+    };
     let (new, result) = match request.op {
-        "read" => (None, to_result(returns, items(text).collect())),
+        "read" => (None, to_result(returns, values)),
         "cas" => (
             (text == request.expected).then(|| value.clone()),
             Json::Null,
         ),
         "increment" => {
-            let count = items(text).next().map_or(Ok(0), |it| it.parse::<i64>());
-            (Some(item(&(count.ok()? + 1).to_string())), Json::Null)
+            let count = values.pop().map_or(Ok(0), |it| it.parse::<i64>());
+            let count = count.ok().filter(|_| values.is_empty())?;
+            (Some(item(&count.checked_add(1)?.to_string())), Json::Null)
         }
         "append" | "enqueue" => (Some(text.to_string() + &item(value)), Json::Null),
         "dequeue" => (
             text.split_once(',').map(|it| it.1.into()),
-            items(text).next().into(),
+            values.into_iter().next().into(),
         ),
-        "acquire" => (is_free.then(|| item(owner)), Json::Null),
+        "acquire" => (is_free()?.then(|| item(owner)), Json::Null),
         // A new text makes the owner's `acquire` fail if that is still on its way.
         "release" => (
-            (is_free || text == item(owner)).then(|| format!(",{}", item(owner))),
+            (is_free()? || text == item(owner)).then(|| format!(",{}", item(owner))),
             Json::Null,
         ),
         "transfer" => {
-            let numbers = items(text).map(|it| it.parse().ok());
-            let numbers: Vec<i64> = numbers.collect::<Option<_>>()?;
-            let mut balances =
-                BTreeMap::from_iter(numbers.as_chunks().0.iter().map(|[a, b]| (*a, *b)));
+            let mut balances = balances(&values)?;
             let [from, to, amount] = ["from", "to", "amount"].map(|it| request.number(it));
             *balances.entry(from?).or_insert(100) -= amount?;
             *balances.entry(to?).or_insert(100) += amount?;
@@ -132,6 +154,25 @@ pub(super) fn apply(request: &Request, text: &str) -> Option<(Option<String>, Js
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn a_damaged_object_is_never_repaired_by_a_write() {
+        for (workload, op, text) in [
+            ("counter", "increment", "1,2,"),
+            ("queue", "dequeue", "12"),
+            ("list-append", "append", "1,2"),
+            ("lock", "acquire", "a,b,"),
+            ("bank", "transfer", "1,50,2,"),
+            ("bank", "transfer", "1,50,1,50,"),
+        ] {
+            let mut request = json!({ "workload": workload, "op": op });
+            if op == "transfer" {
+                [request["from"], request["to"], request["amount"]] = [1, 2, 3].map(Json::from);
+            }
+            let request: Request = serde_json::from_value(request).unwrap();
+            assert_eq!(apply(&request, text), None, "{op} on {text}");
+        }
+    }
 
     #[test]
     fn an_object_changes_only_if_the_condition_holds() {

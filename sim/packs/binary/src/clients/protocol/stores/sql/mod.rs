@@ -3,17 +3,13 @@
 mod mysql;
 mod postgresql;
 mod reply;
+mod shape;
 mod statements;
 
 pub(crate) use reply::{Login, Rules};
 pub(crate) use statements::Statements;
 
-use super::{
-    items::{items, to_result},
-    response,
-    stream::Stream,
-    suits_a_replica,
-};
+use super::{items::to_result, response, stream::Stream, suits_a_replica};
 use crate::{
     clients::protocol::{http::Network, sender::Attempted},
     file::{Dialect, SqlLevel, SqlOptions},
@@ -23,6 +19,7 @@ use reply::{Error, Rows};
 use squall_env::LocalInstant;
 use squall_generic::{Request, Response, Returns};
 use squall_run::retry::AttemptError::{Retryable, Unknown};
+use statements::Statement;
 use std::{collections::BTreeMap, net::SocketAddr};
 
 pub(crate) fn rules(dialect: Dialect) -> &'static Rules {
@@ -30,6 +27,13 @@ pub(crate) fn rules(dialect: Dialect) -> &'static Rules {
         Dialect::Postgresql => &postgresql::RULES,
         Dialect::Mysql => &mysql::RULES,
     }
+}
+
+/// The checked result of a statement of an operation's body.
+struct Found {
+    values: Vec<String>,
+    /// The number of rows that it has returned or matched.
+    count: u64,
 }
 
 struct Connection {
@@ -55,22 +59,24 @@ impl Connection {
         &mut self,
         statements: &Statements,
         is_conditional: bool,
-    ) -> Result<Option<Vec<Rows>>, Error> {
+    ) -> Result<Option<Vec<Found>>, Error> {
         let (is_transaction, mut all) = (!statements.begin.is_empty(), Vec::new());
         self.is_committing = false;
         for sql in &statements.begin {
             self.query(sql).await?;
         }
         self.is_committing = !is_transaction;
-        for sql in &statements.body {
+        for Statement { sql, shape } in &statements.body {
             let rows = self.query(sql).await?;
-            if is_conditional && rows.count == 0 {
+            let malformed = |problem| Error::Malformed(format!("{problem} for `{sql}`"));
+            let (values, count) = (shape.values(&rows).map_err(malformed)?, rows.count);
+            if is_conditional && count == 0 {
                 if is_transaction {
                     self.query("rollback").await?;
                 }
                 return Ok(None);
             }
-            all.push(rows);
+            all.push(Found { values, count });
         }
         self.is_committing = true;
         if is_transaction {
@@ -84,7 +90,7 @@ impl Connection {
         &mut self,
         statements: &Statements,
         is_conditional: bool,
-    ) -> Result<Option<Vec<Rows>>, Error> {
+    ) -> Result<Option<Vec<Found>>, Error> {
         match self.run(statements, is_conditional).await {
             Err(error) if error.is_among(rules(self.dialect).missing) => {}
             result => return result,
@@ -155,12 +161,16 @@ impl SqlClient {
         address: SocketAddr,
         deadline: LocalInstant,
     ) -> Attempted {
-        let (rules, describe) = (rules(self.dialect), |it| format!("{address}: {it}"));
+        let (rules, describe) = (rules(self.dialect), |it: Error| format!("{address}: {it}"));
         let mut connection = (self.connect(net, address, deadline).await).map_err(Retryable)?;
         connection.is_primary &= !rules.demotes_silently;
         if !connection.is_primary && !suits_a_replica(request) {
             let rows = connection.query(rules.read_only).await;
-            let state = rows.map_err(|it| Retryable(describe(it)))?.cells.concat();
+            let rows = rows.map_err(|it| Retryable(describe(it)))?.rows;
+            let [Some(state)] = &rows.concat()[..] else {
+                let problem = format!("`{}` returned {rows:?}", rules.read_only);
+                return Err(Retryable(describe(problem.into())));
+            };
             connection.is_primary = state == "0" || state.eq_ignore_ascii_case("off");
             if !connection.is_primary {
                 self.idle.insert(address, connection);
@@ -171,10 +181,12 @@ impl SqlClient {
         let statements = Statements::of(request, database, self.level);
         let is_conditional = request.operation().is_conditional();
         let error = match connection.perform(&statements, is_conditional).await {
-            Ok(rows) => {
+            Ok(found) => {
                 self.idle.insert(address, connection);
-                return rows.map_or(Ok(Response::Applied(false)), |it| result(request, &it));
+                return Ok(found.map_or(Response::Applied(false), |it| result(request, it)));
             }
+            // The end of the connection rolls an open transaction back.
+            Err(Error::Malformed(problem)) => return Ok(Response::malformed(problem)),
             Err(error) => error,
         };
         let mut is_unknown = connection.is_committing && !error.is_among(rules.failures);
@@ -192,13 +204,14 @@ impl SqlClient {
     }
 }
 
-fn result(request: &Request, all: &[Rows]) -> Attempted {
-    let values = |rows: &Rows| Vec::from_iter(rows.cells.iter().flat_map(|it| items(it)));
+fn result(request: &Request, all: Vec<Found>) -> Response {
+    let has_matched = all.iter().any(|it| it.count > 0);
+    let values = all.into_iter().map(|it| it.values);
     let value = match request.operation().returns {
         Returns::Applied | Returns::Grant => true.into(),
-        Returns::Removal if all[0].count == 0 => return Ok(Response::Absent),
-        Returns::Steps => all.iter().map(values).collect(),
-        returns => to_result(returns, all.iter().flat_map(values).collect()),
+        Returns::Removal if !has_matched => return Response::Absent,
+        Returns::Steps => values.collect(),
+        returns => to_result(returns, values.flatten().collect()),
     };
     response(request, &value)
 }

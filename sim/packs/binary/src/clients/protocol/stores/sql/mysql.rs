@@ -193,15 +193,17 @@ pub(super) async fn query(stream: &mut Stream, sql: &str) -> Result<Rows, Error>
             return Ok(rows);
         }
         rows.count += 1;
-        let mut row = ParseBuf(&packet);
+        let (mut row, mut cells) = (ParseBuf(&packet), Vec::new());
         while let Some(first) = row.0.first() {
             if *first == NULL {
                 row.skip(1);
+                cells.push(None);
                 continue;
             }
             let cell = row.checked_eat_lenenc_str();
             let cell = cell.ok_or_else(|| malformed("an incomplete row"))?;
-            rows.cells.push(String::from_utf8_lossy(cell).into_owned());
+            cells.push(Some(String::from_utf8_lossy(cell).into_owned()));
         }
+        rows.rows.push(cells);
     }
 }

@@ -111,40 +111,79 @@ pub(super) async fn log_in(stream: &mut Stream, login: &Login) -> Result<(), Err
     }
 }
 
-fn add_cells(mut row: DataRow, cells: &mut Vec<String>) -> Option<()> {
+/// Returns the columns of `row`, unless they disagree with its length.
+fn cells(mut row: DataRow) -> Option<Vec<Option<String>>> {
+    let mut cells = Vec::new();
     for _ in 0..row.field_count {
         // A null has the length -1.
-        if let Ok(length) = usize::try_from(row.data.try_get_i32().ok()?) {
-            cells.push(String::from_utf8_lossy(row.data.get(..length)?).into_owned());
-            row.data.advance(length);
-        }
+        let Ok(length) = usize::try_from(row.data.try_get_i32().ok()?) else {
+            cells.push(None);
+            continue;
+        };
+        let text = String::from_utf8_lossy(row.data.get(..length)?).into_owned();
+        cells.push(Some(text));
+        row.data.advance(length);
     }
-    Some(())
+    row.data.is_empty().then_some(cells)
+}
+
+/// Returns the number of rows that `sql` has returned or matched. `tags` are those of the messages
+/// that completed it, of which there must be one.
+fn count(sql: &str, tags: &[String], returned: usize) -> Result<u64, String> {
+    let stated = |tag: &str| tag.rsplit(' ').next()?.parse().ok();
+    let verb = sql.split(' ').next().unwrap_or_default();
+    let count = match (verb, tags) {
+        // The commit of a transaction that has failed is not an error.
+        ("commit", [tag]) if tag == "ROLLBACK" => None,
+        ("insert" | "update" | "delete", [tag]) => stated(tag),
+        (_, [tag]) => stated(tag).or(Some(returned as u64)),
+        _ => None,
+    };
+    count.ok_or_else(|| format!("the server completed `{verb}` with the tags {tags:?}"))
 }
 
 pub(super) async fn query(stream: &mut Stream, sql: &str) -> Result<Rows, Error> {
     send(stream, Query::new(sql.to_string())).await?;
-    let (mut rows, mut error) = (Rows::default(), None);
+    let (mut rows, mut tags, mut error) = (Vec::new(), Vec::new(), None);
     loop {
         match receive(stream).await {
             Ok(Backend::DataRow(row)) => {
-                add_cells(row, &mut rows.cells).ok_or("a row is incomplete".to_string())?;
+                rows.push(cells(row).ok_or("a row has the wrong length".to_string())?);
             }
-            Ok(Backend::CommandComplete(done)) => {
-                let count = done.tag.rsplit(' ').next().and_then(|it| it.parse().ok());
-                rows.count = count.unwrap_or_default();
-            }
+            Ok(Backend::CommandComplete(done)) => tags.push(done.tag),
             Ok(Backend::ErrorResponse(response)) => error = Some(server_error(&response)),
-            Ok(Backend::ReadyForQuery(_)) => return error.map_or(Ok(rows), Err),
+            Ok(Backend::ReadyForQuery(_)) => break,
             Ok(_) => {}
             // After a fatal error, the server closes the connection.
             Err(reason) => return Err(error.map_or(reason, |it| it.to_string()).into()),
         }
     }
+    if let Some(error) = error {
+        return Err(error);
+    }
+    let count = count(sql, &tags, rows.len())?;
+    Ok(Rows { rows, count })
 }
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn a_statement_needs_one_completion_that_fits_it() {
+        let cases: [(&str, &[&str], Option<u64>); 7] = [
+            ("insert into t", &["INSERT 0 1"], Some(1)),
+            ("show x", &["SHOW"], Some(2)),
+            ("commit", &["COMMIT"], Some(2)),
+            ("commit", &["ROLLBACK"], None),
+            ("update t", &["UPDATE"], None),
+            ("select v", &[], None),
+            ("select v", &["SELECT 1", "SELECT 1"], None),
+        ];
+        for (sql, tags, expected) in cases {
+            let tags = Vec::from_iter(tags.iter().map(|it| it.to_string()));
+            assert_eq!(super::count(sql, &tags, 2).ok(), expected, "{sql} {tags:?}");
+        }
+    }
+
     #[test]
     fn the_proof_is_that_of_rfc_7677() {
         let nonce = "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0";

@@ -34,9 +34,9 @@ impl Login {
 /// The result of a statement.
 #[derive(Default)]
 pub(super) struct Rows {
-    /// The text of each column of each row, apart from nulls.
-    pub(super) cells: Vec<String>,
-    /// The number of rows that it has matched.
+    /// The columns of each row that it has returned. A null is `None`.
+    pub(super) rows: Vec<Vec<Option<String>>>,
+    /// The number of rows that it has returned or matched.
     pub(super) count: u64,
 }
 
@@ -44,8 +44,10 @@ pub(super) struct Rows {
 pub(super) enum Error {
     /// The server's code and message. The connection may still be usable.
     Server(String, String),
-    /// The connection has failed, or the response was malformed.
+    /// The connection has failed, or the response was not in the protocol.
     Lost(String),
+    /// The statement has succeeded with a result that it cannot have.
+    Malformed(String),
 }
 
 impl From<String> for Error {
@@ -66,7 +68,7 @@ impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Error::Server(code, message) => write!(f, "{message} ({code})"),
-            Error::Lost(reason) => f.write_str(reason),
+            Error::Lost(reason) | Error::Malformed(reason) => f.write_str(reason),
         }
     }
 }

@@ -1,11 +1,39 @@
 //! The tables of the generic workloads, and the statements that perform their operations.
 
+use super::shape::{Column, Shape};
 use crate::{
     clients::protocol::stores::items::{escape, item},
     file::{Dialect, SqlLevel},
 };
+use serde::Serialize;
 use sha2::{Digest as _, Sha256};
 use squall_generic::Request;
+
+/// A statement that reads or changes a workload's data.
+#[derive(Serialize)]
+pub(crate) struct Statement {
+    pub(super) sql: String,
+    #[serde(flatten)]
+    pub(super) shape: Shape,
+}
+
+impl Statement {
+    /// Creates a statement that changes the row with one primary key, if a condition holds.
+    fn change(sql: String) -> Statement {
+        let shape = Shape {
+            columns: &[],
+            least: 0,
+            most: Some(1),
+        };
+        Statement { sql, shape }
+    }
+
+    /// Declares that the statement's row exists, because the transaction has inserted or locked it.
+    fn of_locked_row(mut self) -> Statement {
+        self.shape.least = 1;
+        self
+    }
+}
 
 /// The statements of one operation.
 ///
@@ -14,7 +42,7 @@ use squall_generic::Request;
 pub(crate) struct Statements {
     /// The statements that start a transaction, if there is one.
     pub(crate) begin: Vec<String>,
-    pub(crate) body: Vec<String>,
+    pub(crate) body: Vec<Statement>,
     /// The statements to run first if the table is missing.
     pub(crate) create: Vec<String>,
     /// A query that succeeds if the server can serve the table.
@@ -48,28 +76,42 @@ impl Table {
     }
 
     /// Inserts `rows`. One that exists gets the value `updated` instead.
-    fn upsert(&self, rows: &str, updated: &str) -> String {
-        let conflict = match self.dialect {
-            Dialect::Postgresql => format!("on conflict ({}) do update set", self.primary_key()),
-            Dialect::Mysql => "on duplicate key update".to_string(),
+    fn upsert(&self, rows: &[String], updated: &str) -> Statement {
+        let count = rows.len() as u64;
+        let (conflict, least, most) = match self.dialect {
+            Dialect::Postgresql => {
+                let conflict = format!("on conflict ({}) do update set", self.primary_key());
+                (conflict, count, count)
+            }
+            // An updated row counts twice, and an unchanged one may not count.
+            Dialect::Mysql => ("on duplicate key update".to_string(), 0, 2 * count),
         };
-        format!(
-            "insert into {} values {rows} {conflict} v = {updated}",
-            self.name
-        )
+        let (name, rows) = (&self.name, rows.join(", "));
+        Statement {
+            sql: format!("insert into {name} values {rows} {conflict} v = {updated}"),
+            shape: Shape {
+                columns: &[],
+                least,
+                most: Some(most),
+            },
+        }
     }
 
-    fn append(&self, key: &str, text: &str) -> String {
+    fn append(&self, key: &str, text: &str) -> Statement {
         let joined = format!("concat({}.v, '{text}')", self.name);
-        self.upsert(&format!("('{}', '{text}')", escape(key)), &joined)
+        self.upsert(&[format!("('{}', '{text}')", escape(key))], &joined)
     }
 
-    fn select(&self, columns: &str, key: &str) -> String {
-        format!(
-            "select {columns} from {} where k = '{}'",
-            self.name,
-            escape(key)
-        )
+    fn select(&self, (names, columns): (&str, &'static [Column]), key: &str) -> Statement {
+        let (table, key) = (&self.name, escape(key));
+        Statement {
+            sql: format!("select {names} from {table} where k = '{key}'"),
+            shape: Shape {
+                columns,
+                least: 0,
+                most: (!self.has_ids).then_some(1),
+            },
+        }
     }
 }
 
@@ -122,7 +164,7 @@ impl Statements {
         let create_table = table.create(matches!(request.workload, "counter" | "bank"));
         let create = create_database.into_iter().chain([create_table]).collect();
         Statements {
-            probe: table.select("k", ""),
+            probe: table.select(("k", &[]), "").sql,
             begin,
             body,
             create,
@@ -130,43 +172,51 @@ impl Statements {
     }
 }
 
-fn body(request: &Request, table: &Table) -> Vec<String> {
+fn body(request: &Request, table: &Table) -> Vec<Statement> {
     let (name, key, value) = (&table.name, escape(&request.key), item(&request.value));
     let (own, owner) = (format!("where k = '{key}'"), item(&request.owner));
+    let change = Statement::change;
     vec![match request.names() {
-        ("bank", "read") => table.select("id, v", &request.key),
-        (_, "read") => table.select("v", &request.key),
-        (_, "write") => table.upsert(&format!("('{key}', '{value}')"), &format!("'{value}'")),
+        ("bank", "read") => table.select(("id, v", &[Column::Integer; 2]), &request.key),
+        ("counter", "read") => table.select(("v", &[Column::Integer]), &request.key),
+        ("list-append", "read") => table.select(("v", &[Column::Items]), &request.key),
+        (_, "read") => table.select(("v", &[Column::Item]), &request.key),
+        (_, "write") => table.upsert(&[format!("('{key}', '{value}')")], &format!("'{value}'")),
         (_, "cas") => {
             let expected = item(&request.expected);
-            format!("update {name} set v = '{value}' {own} and v = '{expected}'")
+            change(format!(
+                "update {name} set v = '{value}' {own} and v = '{expected}'"
+            ))
         }
-        (_, "delete") => format!("delete from {name} {own}"),
+        (_, "delete") => change(format!("delete from {name} {own}")),
         (_, "add") => {
             let row = format!("('{key}', {}, '{value}')", member_id(&request.value));
-            table.upsert(&row, &format!("{name}.v"))
+            table.upsert(&[row], &format!("{name}.v"))
         }
-        (_, "increment") => table.upsert(&format!("('{key}', 1)"), &format!("{name}.v + 1")),
+        (_, "increment") => table.upsert(&[format!("('{key}', 1)")], &format!("{name}.v + 1")),
         (_, "append" | "enqueue") => table.append(&request.key, &value),
         (_, "dequeue") => {
             let first = "substring(v from 1 for position(',' in v))";
+            let mut read = table.select((first, &[Column::Items]), &request.key);
+            read.sql += " for update";
+            let rest = "substring(v from position(',' in v) + 1)";
             return vec![
                 // This locks the row even if it is missing.
                 table.append(&request.key, ""),
-                table.select(first, &request.key) + " for update",
-                format!("update {name} set v = substring(v from position(',' in v) + 1) {own}"),
+                read.of_locked_row(),
+                change(format!("update {name} set v = {rest} {own}")),
             ];
         }
-        (_, "acquire") => match table.dialect {
+        (_, "acquire") => change(match table.dialect {
             Dialect::Postgresql => {
                 format!("insert into {name} values ('{key}', '{owner}') on conflict do nothing")
             }
             Dialect::Mysql => format!("insert ignore into {name} values ('{key}', '{owner}')"),
-        },
-        (_, "release") => format!("delete from {name} {own} and v = '{owner}'"),
+        }),
+        (_, "release") => change(format!("delete from {name} {own} and v = '{owner}'")),
         (_, "txn") => {
             let steps = request.steps.iter().map(|step| match step.op {
-                "read" => table.select("v", &step.key),
+                "read" => table.select(("v", &[Column::Items]), &step.key),
                 _ => table.append(&step.key, &item(&step.value)),
             });
             return steps.collect();
@@ -176,12 +226,13 @@ fn body(request: &Request, table: &Table) -> Vec<String> {
             let [from, to, amount] = ["from", "to", "amount"].map(number);
             // Locking the accounts in one order avoids deadlocks.
             let rows = [from.min(to), from.max(to)].map(|id| format!("('{key}', {id}, 100)"));
+            let update = format!("update {name} set v = v");
             return vec![
-                table.upsert(&rows.join(", "), &format!("{name}.v")),
-                format!(
-                    "update {name} set v = v - {amount} {own} and id = {from} and v >= {amount}"
-                ),
-                format!("update {name} set v = v + {amount} {own} and id = {to}"),
+                table.upsert(&rows, &format!("{name}.v")),
+                change(format!(
+                    "{update} - {amount} {own} and id = {from} and v >= {amount}"
+                )),
+                change(format!("{update} + {amount} {own} and id = {to}")).of_locked_row(),
             ];
         }
         (workload, op) => unreachable!("`{workload}` has no operation `{op}`"),
