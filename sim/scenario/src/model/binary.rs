@@ -5,7 +5,7 @@ use crate::{
     BinarySystem, Decoder,
     values::{SampledSpan, Span, format_duration},
     vocabulary::reason_for,
-    workloads::Workload,
+    workloads::{Workload, value_size},
     yaml::{Diagnostic, Kind, Node},
 };
 use std::time::Duration;
@@ -47,6 +47,11 @@ impl BinarySystem {
         let features = ops.iter().filter_map(self.workload_of);
         let mut kinds = [workload.kind()].into_iter().chain(features);
         kinds.find_map(|kind| reason_for(&self.unsupported_workloads, kind))
+    }
+
+    /// Returns whether `workload` pads values that the client sends as numbers.
+    pub(crate) fn pads_numbers(&self, workload: &dyn Workload) -> bool {
+        self.numeric_workloads.contains(&workload.kind()) && value_size(workload) > 0
     }
 
     /// Returns the settings that the binaries cannot honour. A setting with its default value
@@ -163,7 +168,10 @@ pub(super) fn fit(d: &mut Decoder, scenario: &mut ScenarioFile, tree: &Node) {
     }
     let list = tree.get("workloads").unwrap_or(tree);
     for (index, workload) in scenario.workloads.iter().enumerate() {
-        if let Some(reason) = binary.why_unsupported(&**workload) {
+        // A plan that has such values repeats its run, in which they were sent as text.
+        let padding = (!d.is_plan() && binary.pads_numbers(&**workload))
+            .then_some("its requests send values as numbers, so it must have no `value_size`");
+        if let Some(reason) = binary.why_unsupported(&**workload).or(padding) {
             let (place, help) = match &list.kind {
                 Kind::List(items) => (items[index].place, "remove this workload"),
                 _ => (list.place, "change its `workload_options` there"),

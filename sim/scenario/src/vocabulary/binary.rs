@@ -34,6 +34,8 @@ pub struct BinarySystem {
     pub opt_in_faults: Vec<(&'static str, &'static str)>,
     /// The workload kinds that cannot apply, each with the reason.
     pub unsupported_workloads: Vec<(&'static str, &'static str)>,
+    /// The workload kinds whose values the client sends as numbers, so that they cannot be padded.
+    pub numeric_workloads: Vec<&'static str>,
     /// The workloads that `workloads: all` selects, each in YAML, such as `set: { keys: 1 }`.
     pub all_workloads: Vec<String>,
     /// The options, in YAML, that a scenario's workloads of a kind have unless they state others.
@@ -88,6 +90,8 @@ pub struct BinarySystem {
     pub lacks_default_probe: bool,
     /// The service's guarantees across restarts and disk errors.
     pub guarantees: Guarantees,
+    /// The names of the gaps that all scenarios of this system accept.
+    pub allow_untested: Vec<String>,
 }
 
 impl BinarySystem {
@@ -100,6 +104,7 @@ impl BinarySystem {
             unsupported_faults: Vec::new(),
             opt_in_faults: Vec::new(),
             unsupported_workloads: Vec::new(),
+            numeric_workloads: Vec::new(),
             all_workloads: Vec::new(),
             workload_defaults: Vec::new(),
             workload_of: |_| None,
@@ -125,6 +130,7 @@ impl BinarySystem {
             invariants: Vec::new(),
             lacks_default_probe: false,
             guarantees: Guarantees::default(),
+            allow_untested: Vec::new(),
         }
     }
 

@@ -59,8 +59,9 @@ impl SharedArgument {
         let mut kinds = service.workloads.iter().chain([&COMMANDS]);
         let kind = kinds.find(|kind| kind.name == workload.kind())?;
         let changed = kind.decode(&mut decoder, &Node::of(&arguments))?;
-        let mut binary = profile.binary.iter();
-        let is_supported = binary.all(|binary| binary.why_unsupported(&*changed).is_none());
+        let is_supported = profile.binary.iter().all(|binary| {
+            binary.why_unsupported(&*changed).is_none() && !binary.pads_numbers(&*changed)
+        });
         (decoder.mistakes.is_empty() && is_supported).then_some(changed)
     }
 }

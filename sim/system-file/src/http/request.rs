@@ -124,12 +124,20 @@ impl RequestKeys {
         given.into_iter().filter(|is_given| *is_given).count()
     }
 
-    fn fields(&self) -> impl Iterator<Item = &'static str> {
+    fn texts(&self) -> impl Iterator<Item = &RequestText> {
         let form = self.form.iter().flat_map(|form| &form.0);
         let pairs = self.headers.0.iter().chain(form).map(|(_, value)| value);
         let json = self.json.iter().flat_map(JsonTemplate::texts);
-        let texts = pairs.chain(json).chain(&self.body).chain([&self.path]);
-        texts.flat_map(RequestText::fields)
+        pairs.chain(json).chain(&self.body).chain([&self.path])
+    }
+
+    fn fields(&self) -> impl Iterator<Item = &'static str> {
+        self.texts().flat_map(RequestText::fields)
+    }
+
+    /// Returns whether the placeholder `field` has the modifier `number` anywhere in the request.
+    pub fn has_number(&self, field: &str) -> bool {
+        self.texts().any(|text| text.has_number(field))
     }
 
     pub fn uses(&self, field: &str) -> bool {

@@ -197,6 +197,12 @@ impl RequestText {
         })
     }
 
+    /// Returns whether the placeholder `field` has the modifier `number` anywhere in the text.
+    pub(super) fn has_number(&self, field: &str) -> bool {
+        let mut pieces = self.pieces.iter();
+        pieces.any(|it| matches!(it, Piece::Field(name, Modifier::Number) if *name == field))
+    }
+
     /// Returns whether the text is a single placeholder with the modifier `number`.
     pub(super) fn is_number(&self) -> bool {
         matches!(

@@ -2,7 +2,7 @@
 //! reaches the service.
 
 use super::{
-    http::{HttpClient, Network},
+    http::{HttpClient, Network, sends_numbers},
     json_lines::{
         ProgramClient,
         real::{self, RealProgramClient},
@@ -19,7 +19,6 @@ use serde_yaml::Mapping;
 use squall_env::{Env, real::TokioEnv};
 use squall_generic::{Request, WorkloadSpec, is_placeholder};
 use squall_history::{Dependency, Failure, Op, Outcome};
-use squall_input::secrets::Secrets;
 use squall_run::{
     BoxFuture, Client, ClientContext, RealContext, SimEnv, Transport,
     router::{Router, RouterConfig},
@@ -64,6 +63,9 @@ impl GenericTransport {
         for workload in WorkloadSpec::all() {
             let defaults = self.defaults(workload).map(|it| (workload.name, it));
             limits.workload_defaults.extend(defaults);
+            if (self.http.as_ref()).is_some_and(|http| sends_numbers(http, workload)) {
+                limits.numeric_workloads.push(workload.name);
+            }
         }
     }
 
@@ -165,7 +167,7 @@ impl GenericTransport {
             client,
             topology,
             why_unsupported,
-            secrets: Secrets::of_values(self.file.secrets()),
+            secrets: self.file.secrets().clone(),
         };
         Box::new(Router::<E, _>::new(config, sender))
     }

@@ -2,7 +2,7 @@
 
 use crate::file::{Escape, Fields, Http, RequestTemplate};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
-use squall_generic::OpSpec;
+use squall_generic::{OpSpec, Request, WorkloadSpec};
 use std::{collections::BTreeMap, fmt, net::SocketAddr};
 
 /// The characters that are encoded if they appear literally in a path.
@@ -34,6 +34,31 @@ fn looks_like_json(source: &str) -> bool {
         (marks.next(), marks.next()),
         (Some('[' | '"'), _) | (Some('{'), Some('"' | '}'))
     )
+}
+
+/// The placeholders that hold the values of a workload.
+const VALUE_FIELDS: [&str; 2] = ["value", "expected"];
+
+/// Returns whether a template of `workload` sends values as numbers: with the modifier `number`, or
+/// without quotes in a body of JSON. Such values cannot be padded.
+pub(crate) fn sends_numbers(http: &Http, workload: &WorkloadSpec) -> bool {
+    workload.operations.iter().any(|op| {
+        let Some(template) = http.template(&Request::of(workload, op, "")) else {
+            return false;
+        };
+        let is_json_with = |value: &str| {
+            let fields = Fields(VALUE_FIELDS.into_iter().map(|it| (it, value)).collect());
+            let request = HttpRequest::new(http, template, Some(op), &fields);
+            let is_declared =
+                (request.header("content-type")).is_some_and(|it| it.contains("json"));
+            let body = request.body.unwrap_or_default();
+            let parsed = serde_json::from_str::<serde_json::Value>(&body);
+            // A body that is only the value is opaque to many services, whatever its declared type.
+            is_declared && parsed.is_ok_and(|it| it.is_array() || it.is_object())
+        };
+        VALUE_FIELDS.iter().any(|it| template.has_number(it))
+            || (is_json_with("1") && !is_json_with("1x"))
+    })
 }
 
 impl HttpRequest {
@@ -132,7 +157,11 @@ impl HttpRequest {
 
 impl fmt::Display for HttpRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let end = self.path.floor_char_boundary(80);
-        write!(f, "{} {}", self.method, &self.path[..end])
+        let mut path = &self.path[..self.path.floor_char_boundary(80)];
+        // The start of a secret would not be hidden, so a cut removes all of a segment or a parameter.
+        if path.len() < self.path.len() {
+            path = path.trim_end_matches(|c| !matches!(c, '/' | '?' | '&' | '='));
+        }
+        write!(f, "{} {path}", self.method)
     }
 }

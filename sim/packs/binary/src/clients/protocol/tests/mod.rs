@@ -148,6 +148,15 @@ fn scenarios_can_use_only_what_the_client_supports() {
     let keyless = &http("counter: { increment: POST /n, read: GET /n }")[..];
     let lists = &http("list-append: { append: 'POST /{key}', read: 'GET /{key}' }")[..];
     let registers = &http(REGISTER)[..];
+    let set = |add: &str| {
+        http(&format!(
+            "set: {{ read: GET /, add: {{ method: PUT, path: /, {add} }} }}"
+        ))
+    };
+    let numbers = &set("json: ['{value:number}']")[..];
+    let unquoted = &set("body: '[{value}]'")[..];
+    let quoted = &set(r#"body: '["{value}"]'"#)[..];
+    let padded = "set: { value_size: 9 }";
     let script = "script: { ops: [{ at: 0s, op: { workload: set, op: read, key: s } }] }";
     for (system, workload, expected) in [
         (program, "set: { keys: 2 }", ""),
@@ -176,6 +185,10 @@ fn scenarios_can_use_only_what_the_client_supports() {
             "lock: {}",
             "needs `conditional_writes`",
         ),
+        (numbers, "set: {}", ""),
+        (numbers, padded, "no `value_size`"),
+        (unquoted, padded, "no `value_size`"),
+        (quoted, padded, ""),
         (keyless, "counter: {}", ""),
         (keyless, "counter: { rotate_after: 9 }", "no `rotate_after`"),
         (keyless, "counter: { keys: 2 }", "must have `keys: 1`"),
@@ -312,7 +325,7 @@ fn the_password_of_a_store_is_a_secret() {
     let keys = "protocol: { s3: { access_key: my-name, secret_key: open-sesame } }";
     let file = system_file("".as_ref(), keys).unwrap();
     assert_eq!(
-        Vec::from_iter(file.secrets().map(|it| &*it.1)),
+        Vec::from_iter(file.secrets().into_iter().map(|it| &*it.1)),
         ["open-sesame"]
     );
 }
