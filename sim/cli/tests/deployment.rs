@@ -114,6 +114,22 @@ checks: { ok: { run: ['true'] } }"#,
 }
 
 #[test]
+fn a_name_gets_its_new_address_only_when_its_node_starts() {
+    let project = shell(
+        r#"args: [-c, 'while sleep 1; do echo found $(getent hosts n1 db | cut -d" " -f1); done']
+nodes: { db: { count: 1 }, proxy: { count: 2 } }
+checks: { ok: { run: ['true'] } }"#,
+    );
+    let fault = "faults: [{ at: 500ms, kill: { target: n1, restart_after: 2s, address: new } }]";
+    project.scenario(4, &[IDLE, fault]);
+    project.expect(RUN, 0, &[]);
+    let mut found = printed(&project, "n2", "found");
+    assert_eq!(found[1], found[0]);
+    found.dedup();
+    assert_eq!(found, ["10.0.0.1 10.0.0.1", "10.0.2.1 10.0.2.1"]);
+}
+
+#[test]
 fn a_dns_fault_that_changes_no_response_is_untested() {
     let project = shell(
         "args: [-c, 'while sleep 1; do getent hosts n1; done']\nchecks: { ok: { run: ['true'] } }",
@@ -195,7 +211,7 @@ checks: { few: { run: [test, '{node_count}', '=', '3'] } }",
 fn clients_follow_the_addresses_and_the_members() {
     let project = store(
         "fresh",
-        "membership: { add: { run: ['true'] }, remove: { run: ['true'] } }",
+        "tolerates: 0\nmembership: { add: { run: ['true'] }, remove: { run: ['true'] } }",
     );
     let faults = "clients: { sticky: n2 }\nfaults:
   - { at: 200ms, grow: {} }

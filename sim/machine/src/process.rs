@@ -335,6 +335,7 @@ impl Machine {
         let (label, incarnation) = {
             let (now, mut state) = self.lock();
             state.power_on(now, host.0);
+            state.net.publish(host.0);
             let entry = &mut state.hosts[host.0];
             assert!(
                 entry.boot.is_none(),

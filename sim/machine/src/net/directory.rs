@@ -29,9 +29,19 @@ impl Network {
         let record = |nic: &Nic| HostRecord {
             name: nic.label.clone(),
             ip: nic.ip,
+            published_ip: nic.published_ip,
             standing: nic.standing,
         };
         self.nics.iter().map(record).collect()
+    }
+
+    /// Enters the address of a host that starts into DNS. An orchestrator cannot know it any earlier.
+    pub(crate) fn publish(&mut self, host: usize) {
+        let nic = &mut self.nics[host];
+        if nic.published_ip != nic.ip {
+            nic.published_ip = nic.ip;
+            self.version += 1;
+        }
     }
 }
 
@@ -63,7 +73,7 @@ impl Machine {
         state.net.version += 1;
     }
 
-    /// Returns the number of changes to the hosts' addresses and standings so far.
+    /// Returns the number of changes to the hosts' records so far.
     pub fn directory_version(&self) -> u32 {
         self.lock().1.net.version
     }

@@ -21,6 +21,9 @@ pub struct HostRecord {
     pub name: String,
     /// The IPv4 address.
     pub ip: IpAddr,
+    /// The address that DNS has for the host, which is that of its latest start. It differs from `ip`
+    /// while a host that has got another address is down.
+    pub published_ip: IpAddr,
     /// The host's relation to the cluster.
     pub standing: Standing,
 }

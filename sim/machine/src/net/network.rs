@@ -75,6 +75,8 @@ pub(crate) struct Nic {
     ipv6: IpAddr,
     /// The address that the host had at the start of the run.
     pub(crate) first_ip: Ipv4Addr,
+    /// The address that the host had at its latest start.
+    pub(super) published_ip: IpAddr,
     pub(super) standing: Standing,
     /// False while the host has no power. It then neither receives nor responds.
     pub(crate) powered: bool,
@@ -98,6 +100,7 @@ impl Nic {
             ip: ip.into(),
             ipv6: host_ipv6(ip).into(),
             first_ip: ip,
+            published_ip: ip.into(),
             standing: Standing::Member,
             powered: true,
             drained_boot: None,

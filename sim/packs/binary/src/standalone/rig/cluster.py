@@ -46,7 +46,7 @@ class Cluster:
 
     def write_hosts(self) -> None:
         """Writes the file that all programs have as /etc/hosts."""
-        rows = [f"{it.ip} {it.name} {' '.join(it.node.aliases)}\n" for it in self.nodes.values()]
+        rows = [f"{it.published_ip} {it.name} {' '.join(it.node.aliases)}\n" for it in self.nodes.values()]
         (WORK / "hosts").write_text("".join(["127.0.0.1 localhost\n::1 localhost\n", *rows, *(f"{it.ip} {it.name}\n" for it in self.clients.values())]))
 
     def log(self, text: str) -> None:
@@ -60,7 +60,13 @@ class Cluster:
         return [it for it in self.nodes.values() if it.node.serves]
 
     def start(self, *names: str) -> None:
-        """Starts the nodes that are not running."""
+        """Starts the nodes that are not running. Only then do their names get their new addresses."""
+        if moved := [it for it in map(self.nodes.__getitem__, names) if it.published_ip != it.ip]:
+            for node in moved:
+                node.published_ip = node.ip
+            self.write_hosts()
+            for client in self.clients.values():
+                client.forget_programs()
         for node in map(self.nodes.__getitem__, names):
             if node.was_stopped:
                 until(lambda: not node.is_running(), PATIENCE)
@@ -152,6 +158,8 @@ class Cluster:
         attempts = deque(nodes)
         while not self.clients[op["client"]].attempt(record, attempts[0], timeout):
             is_down = not any(it.is_running() or it.was_stopped for it in nodes)
+            if record.malformed:
+                break
             if time.monotonic() > deadline or is_down or (record.is_open and op["op"] not in REPEATABLE):
                 self.failing.update(nodes * (is_expected and time.monotonic() > deadline))
                 break

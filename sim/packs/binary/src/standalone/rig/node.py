@@ -53,6 +53,8 @@ class Machine(Host):
     def __init__(self, node: Node, logs: Path, intercepted: list[int]) -> None:
         super().__init__(node.name, f"10.0.0.{node.name[1:]}", logs)
         self.node, self.intercepted, self.first_ip = node, intercepted, self.ip
+        # The address that /etc/hosts has for the node, which is that of its latest start.
+        self.published_ip = self.ip
         # The contents with which each of the node's `files` was last written.
         self.written: dict[str, bytes] = {}
         self.rules: list[calls.Rule] = [self.note_message]

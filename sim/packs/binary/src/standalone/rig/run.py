@@ -86,7 +86,6 @@ class Run(Cluster):
             node.faults.append(ip)
             node.kill()
             node.change_address(self.nodes[f"n{number}"].first_ip if subnet == "10.0.0" else ip)
-            self.write_hosts()
             for host in *self.nodes.values(), *self.clients.values():
                 host.renew_routes()
             for client in self.clients.values():

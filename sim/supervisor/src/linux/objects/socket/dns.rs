@@ -129,8 +129,16 @@ fn encode(fields: &[u16]) -> Vec<u8> {
 
 impl NameServer {
     fn of(directory: &[HostRecord], aliases: &Aliases) -> NameServer {
-        let hosts = directory.iter().map(|host| (host.name.clone(), host.ip));
-        NameServer::new(hosts.collect(), &aliases.resolve(directory))
+        let (mut hosts, mut names, mut published) = (Vec::new(), Vec::new(), directory.to_vec());
+        for host in &mut published {
+            // Another host may have taken a former address, so no reverse lookup returns this one.
+            let has_moved = host.ip != host.published_ip;
+            host.ip = host.published_ip;
+            let list = if has_moved { &mut names } else { &mut hosts };
+            list.push((host.name.clone(), host.ip));
+        }
+        names.extend(aliases.resolve(&published));
+        NameServer::new(hosts, &names)
     }
 
     /// Creates a server for `localhost` and for `hosts`, whose names have one label. Reverse lookups
