@@ -56,7 +56,7 @@ fn full_a_harness_is_rebuilt_on_its_cached_dependencies() {
 fn full_gitlab_and_kubernetes_compile_a_commit_once() {
     let site = project(Program::Installed, "gitlab", "pr");
     for id in [1, 2] {
-        let outcome = gitlab::pipeline(&site, id, Trigger::MergeRequest).unwrap();
+        let outcome = gitlab::pipeline(&site, id, Trigger::Branch).unwrap();
         assert_eq!(compiled(&site, &outcome), id == 1);
     }
     let site = project(Program::Installed, "kubernetes", "night");
@@ -74,7 +74,10 @@ fn each_commit_has_its_own_cache_and_a_tag_has_none() {
         let output = site.squall(&Vec::from_iter(line.split(' ').chain([rev])));
         expect_exit(&output, 0);
         let jobs = gitlab::jobs(&site);
-        let key = jobs[0].1["cache"]["key"].as_str().map(str::to_string);
+        let build = jobs.iter().find(|(name, _)| name == "squall-pr-build");
+        let key = build.unwrap().1["cache"]["key"]
+            .as_str()
+            .map(str::to_string);
         let warned = text(&output.stderr).contains("is not a commit hash");
         assert_eq!(warned, key.is_none());
         key

@@ -7,7 +7,10 @@ use std::{collections::BTreeMap, fs, os::unix::fs::PermissionsExt as _, path::Pa
 /// The event that starts a pipeline.
 #[derive(Clone, Copy)]
 pub enum Trigger {
+    /// A push to the default branch.
     Push,
+    /// A push to another branch.
+    Branch,
     MergeRequest,
     /// The schedule with this description.
     Schedule(&'static str),
@@ -17,13 +20,18 @@ pub enum Trigger {
 pub const NIGHTLY: Trigger = Trigger::Schedule("squall-night");
 
 impl Trigger {
-    fn variable(self, name: &str) -> &'static str {
+    /// Returns the value of a variable, or of a quoted text.
+    fn value(self, name: &str) -> &str {
         match (name, self) {
-            ("$CI_PIPELINE_SOURCE", Trigger::Push) => "push",
+            ("$CI_PIPELINE_SOURCE", Trigger::Push | Trigger::Branch) => "push",
+            ("$CI_COMMIT_BRANCH", Trigger::Branch) => "topic",
+            ("$CI_COMMIT_BRANCH", Trigger::MergeRequest) => "",
+            ("$CI_COMMIT_BRANCH" | "$CI_DEFAULT_BRANCH", _) => "main",
             ("$CI_PIPELINE_SOURCE", Trigger::MergeRequest) => "merge_request_event",
             ("$CI_PIPELINE_SOURCE", Trigger::Schedule(_)) => "schedule",
             ("$CI_PIPELINE_SCHEDULE_DESCRIPTION", Trigger::Schedule(text)) => text,
             ("$CI_PIPELINE_SCHEDULE_DESCRIPTION", _) => "",
+            _ if name.starts_with('"') => name.trim_matches('"'),
             _ => panic!("unknown variable {name}"),
         }
     }
@@ -34,7 +42,8 @@ pub fn jobs(site: &Site) -> Vec<(String, Value)> {
     let main = site.documents(".gitlab-ci.yml").remove(0);
     let pattern = scalar(&main["include"][0]["local"]);
     let (prefix, suffix) = pattern.split_once('*').unwrap();
-    let mut included = serde_json::Map::new();
+    let mut included = main.as_object().unwrap().clone();
+    included.remove("include");
     for entry in fs::read_dir(&site.project).unwrap() {
         let name = entry.unwrap().file_name().into_string().unwrap();
         if name.starts_with(prefix) && name.ends_with(suffix) {
@@ -57,28 +66,46 @@ pub fn jobs(site: &Site) -> Vec<(String, Value)> {
         .filter(|(name, _)| !name.starts_with('.'))
         .map(resolve)
         .collect();
-    jobs.sort_by_key(|(_, job)| {
-        [".pre", "build", "test", "deploy", ".post"]
+    jobs.sort_by_key(|(name, job)| {
+        let stage = [".pre", "build", "test", "deploy", ".post"]
             .iter()
-            .position(|stage| job["stage"] == *stage)
-            .unwrap()
+            .position(|stage| job["stage"].as_str().unwrap_or("test") == *stage)
+            .unwrap();
+        // Within a stage, a job follows those that it needs.
+        (stage, list(&job["needs"]).len(), !name.ends_with("-build"))
     });
     jobs
 }
 
 /// Returns the `when` value of the job's first rule that matches `trigger`, or `None` if no rule
-/// matches. A job without rules runs in every pipeline.
-pub fn when(job: &Value, trigger: Trigger) -> Option<String> {
+/// matches. A job without rules runs in every pipeline but a merge request's.
+fn when(job: &Value, trigger: Trigger) -> Option<String> {
     let matches = |rule: &&Value| {
         scalar(&rule["if"]).split(" && ").all(|comparison| {
-            let (name, value) = comparison.split_once(" == ").unwrap();
-            trigger.variable(name) == value.trim_matches('"')
+            match Vec::from_iter(comparison.splitn(3, ' '))[..] {
+                [left, "==", right] => trigger.value(left) == trigger.value(right),
+                [left, "!=", right] => trigger.value(left) != trigger.value(right),
+                [name] => !trigger.value(name).is_empty(),
+                _ => panic!("unknown condition {comparison}"),
+            }
         })
     };
-    let rule = job["rules"]
-        .as_array()
-        .map_or(Some(job), |rules| rules.iter().find(matches))?;
+    let rule = match job["rules"].as_array() {
+        Some(rules) => rules.iter().find(matches)?,
+        None if matches!(trigger, Trigger::MergeRequest) => return None,
+        None => job,
+    };
     Some(rule["when"].as_str().unwrap_or("on_success").to_string())
+}
+
+/// Returns the jobs of the pipeline that `trigger` starts. The stages `.pre` and `.post` alone make none.
+pub fn started(site: &Site, trigger: Trigger) -> Vec<(String, Value)> {
+    let mut jobs = jobs(site);
+    jobs.retain(|(_, job)| when(job, trigger).is_some());
+    if (jobs.iter()).all(|(_, job)| job["stage"] == ".pre" || job["stage"] == ".post") {
+        jobs.clear();
+    }
+    jobs
 }
 
 /// Like [`unpack`], but scripts are executable, because GitLab's archives keep permissions.
@@ -93,8 +120,8 @@ fn extract(files: &Files, dir: &Path) {
 pub fn pipeline(site: &Site, id: u64, trigger: Trigger) -> Option<Outcome> {
     let mut artifacts: BTreeMap<String, Files> = BTreeMap::new();
     let (mut has_failed, mut outcome) = (false, None);
-    for (name, job) in jobs(site) {
-        if when(&job, trigger).is_none_or(|when| has_failed && when != "always") {
+    for (name, job) in started(site, trigger) {
+        if has_failed && when(&job, trigger).is_some_and(|when| when != "always") {
             continue;
         }
         assert_eq!(job["image"], "rust:1", "{name} needs cargo and git");

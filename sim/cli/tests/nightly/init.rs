@@ -152,22 +152,48 @@ fn each_gitlab_trigger_starts_only_its_own_jobs() {
         let args = format!("--scheduler gitlab --mode {mode}");
         expect_exit(&init(&site, &args), 0);
     }
-    let jobs = gitlab::jobs(&site);
-    let started = |trigger: Trigger| -> Vec<String> {
-        jobs.iter()
-            .filter(|(_, job)| gitlab::when(job, trigger).is_some())
-            .map(|(name, _)| name.clone())
-            .collect()
-    };
     for (trigger, mode) in [
         (gitlab::NIGHTLY, "night"),
         (Trigger::Schedule("squall-soak"), "soak"),
-        (Trigger::MergeRequest, "pr"),
     ] {
         let expected = ["-build", "", "-merge"].map(|step| format!("squall-{mode}{step}"));
-        assert_eq!(started(trigger), expected);
+        assert_eq!(started(&site, trigger), expected);
     }
-    assert!(started(Trigger::Schedule("Update dependencies")).is_empty());
+    let expected = ["-start", "-build", "", "-merge"].map(|step| format!("squall-pr{step}"));
+    assert_eq!(started(&site, Trigger::Branch), expected);
+    for trigger in [
+        Trigger::Push,
+        Trigger::MergeRequest,
+        Trigger::Schedule("Update dependencies"),
+    ] {
+        assert!(started(&site, trigger).is_empty());
+    }
+}
+
+fn started(site: &Site, trigger: Trigger) -> Vec<String> {
+    let jobs = gitlab::started(site, trigger).into_iter();
+    jobs.map(|(name, _)| name).collect()
+}
+
+#[test]
+fn a_change_has_one_gitlab_pipeline_with_the_projects_jobs_and_squalls() {
+    let site = site(Program::Checkout);
+    let describe = |keys: &str| {
+        let include = "include: [{ local: squall-*.gitlab-ci.yml }]";
+        site.write(
+            ".gitlab-ci.yml",
+            &format!("{include}\nunit:\n  script: [make]\n  {keys}\n"),
+        );
+    };
+    describe("");
+    expect_exit(&init(&site, "--scheduler gitlab --mode pr"), 0);
+    let all = ["unit", "squall-pr-build", "squall-pr", "squall-pr-merge"];
+    assert_eq!(started(&site, Trigger::Branch), all);
+    assert!(started(&site, Trigger::MergeRequest).is_empty());
+    // The same file follows the project to the other kind of pipeline.
+    describe(r#"rules: [{ if: '$CI_PIPELINE_SOURCE == "merge_request_event"' }]"#);
+    assert_eq!(started(&site, Trigger::MergeRequest), all);
+    assert!(started(&site, Trigger::Branch).is_empty());
 }
 
 #[test]
@@ -229,6 +255,7 @@ fn a_job_that_could_not_run_is_not_written() {
             "--git and --rev install Squall",
         ),
         ("--scheduler gitlab --tasks 201", 2, "at most 200"),
+        ("--scheduler gitlab --mode pr --tasks 50", 2, "at most 49"),
         ("--scheduler github --budget 6h", 2, "at most 315m"),
         ("--scheduler github ${{x}}", 2, "job files cannot hold"),
     ] {

@@ -17,6 +17,7 @@
 mod cache;
 mod drafts;
 mod error;
+mod gitlab;
 mod history;
 mod job;
 mod kubernetes;

@@ -3,7 +3,7 @@
 use super::{
     cache,
     error::NightError,
-    kubernetes,
+    gitlab, kubernetes,
     options::{JobExtras, JobKind, JobOptions, JobValue, Scheduler},
     scenarios, service,
     setup::{self, Host, Setup},
@@ -29,12 +29,6 @@ const SHARD_MARGIN_MINUTES: u64 = 45;
 const STEP_MINUTES: u64 = 60;
 
 const DEFAULT_SHARDS: u64 = 8;
-
-/// The maximum number of shards on GitLab, which is the limit of its `parallel` keyword.
-const GITLAB_MAX_SHARDS: u64 = 200;
-
-/// The file that GitLab reads first.
-const GITLAB_MAIN_FILE: &str = ".gitlab-ci.yml";
 
 /// The commands that undo the replacement of a committed history's marks by a cached history.
 const RESTORE_MARKS: &str = r#"# The nights come from the cache, and any marks from the repository.
@@ -91,6 +85,11 @@ pub fn generate_job(
     if can_validate && !present.is_empty() {
         validate_selection(&present, systems)?;
     }
+    if scheduler == Scheduler::Gitlab {
+        // `--out` may name a directory of files that the project's main file includes.
+        let has_own_jobs = [Path::new("."), &*options.out].map(gitlab::has_own_jobs);
+        values.push(("HAS_OWN_JOBS", flag(has_own_jobs.contains(&true))));
+    }
     if scheduler == Scheduler::Kubernetes {
         values.extend(kubernetes::sources(
             options, extras, &setup, &scenarios, systems, on_warning,
@@ -112,11 +111,9 @@ fn write_job(options: &JobOptions, values: &Values) -> Result<GeneratedJob, Erro
         }
         files.push((path, render(template, values)));
     }
-    let gitlab_main = options.out.join(GITLAB_MAIN_FILE);
+    let gitlab_main = options.out.join(gitlab::MAIN_FILE);
     if scheduler == Scheduler::Gitlab && !gitlab_main.exists() {
-        // The wildcard also covers the jobs of other modes that are generated later.
-        let include = "include:\n  - local: squall-*.gitlab-ci.yml\n";
-        files.push((gitlab_main, include.to_string()));
+        files.push((gitlab_main, gitlab::INCLUDE.to_string()));
     }
     squall_input::atomic::write_all(files.iter().map(|(path, text)| (&**path, &**text)))
         .map_err(|(path, error)| Error::io(path)(error))?;
@@ -231,11 +228,10 @@ impl JobOptions {
     /// Rejects options that the scheduler cannot honour.
     fn validate(&self, on_warning: OnWarning<'_>) -> Result<(), NightError> {
         use Scheduler::{Cron, Github, Gitlab, Slurm};
+        let max = gitlab::max_shards(self.kind);
         match self.scheduler {
             Cron if self.shards.is_some() => Err(NightError::ShardedCron),
-            Gitlab if self.shards > Some(GITLAB_MAX_SHARDS) => Err(NightError::TooManyShards {
-                max: GITLAB_MAX_SHARDS,
-            }),
+            Gitlab if self.shards > Some(max) => Err(NightError::TooManyShards { max }),
             Cron | Slurm | Github if self.image.is_some() => Err(NightError::UnusedImage),
             Cron | Slurm | Github | Gitlab if self.repository.is_some() => {
                 Err(NightError::UnusedRepository)

@@ -3,6 +3,9 @@
 %if SCHEDULED
 # Then add a schedule under Build > Pipeline schedules, such as "@SCHEDULE@", with the description
 # "squall-@MODE@". Pushes and other schedules do not start these jobs. They need GitLab 17.8 or newer.
+%else
+# These jobs join the pipelines of merge requests, and of branches other than the default one. Keep them
+# in the stage `.post`: they then start no pipeline that lacks your own jobs and could permit a merge.
 %end
 # The merge job gives the result and has the reports.
 %if SYSTEM
@@ -21,19 +24,40 @@
     - if: $CI_PIPELINE_SOURCE == "schedule" && $CI_PIPELINE_SCHEDULE_DESCRIPTION == "squall-@MODE@"
 %else
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
+    - if: $CI_COMMIT_BRANCH && $CI_COMMIT_BRANCH != $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE != "schedule"
   interruptible: true
 %end
   timeout: @STEP_MINUTES@m
 
+%if SCHEDULED
+%else
+%if HAS_OWN_JOBS
+%else
+# A pipeline needs a job in another stage. Delete this one once the project has its own.
+squall-@MODE@-start:
+  extends: .squall-@MODE@
+  stage: test
+  rules:
+    - if: $CI_COMMIT_BRANCH && $CI_COMMIT_BRANCH != $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE != "schedule"
+  variables: { GIT_STRATEGY: none }
+  script: ["true"]
+
+%end
+%end
 %if BUILD
 squall-@MODE@-build:
   extends: .squall-@MODE@
+%if SCHEDULED
   stage: .pre
+%else
+  stage: .post
+  needs: []
+%end
   script:
     - |
       @CACHED_BUILD@
 %if WARMS_CACHE
-  # Only merge requests use this cache, because they can write to it.
+  # Scheduled jobs do not use this cache, because any branch can write to it.
   cache:
 %if PINNED
     key: @CACHE_KEY@
@@ -49,7 +73,11 @@ squall-@MODE@-build:
 %end
 squall-@MODE@:
   extends: .squall-@MODE@
+%if SCHEDULED
   stage: test
+%else
+  stage: .post
+%end
 %if BUILD
   needs: [squall-@MODE@-build]
 %else
@@ -82,14 +110,20 @@ squall-@MODE@-merge:
     - if: $CI_PIPELINE_SOURCE == "schedule" && $CI_PIPELINE_SCHEDULE_DESCRIPTION == "squall-@MODE@"
 %else
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
+      when: always
+    - if: $CI_COMMIT_BRANCH && $CI_COMMIT_BRANCH != $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE != "schedule"
 %end
       when: always
+%if SCHEDULED
   # `needs` would limit this job to 50 shards.
-%if BUILD
-  dependencies: [squall-@MODE@-build, squall-@MODE@]
+  dependencies:
 %else
-  dependencies: [squall-@MODE@]
+  needs:
 %end
+%if BUILD
+    - squall-@MODE@-build
+%end
+    - squall-@MODE@
   script:
     - |
       @SET_PATH@
