@@ -17,6 +17,7 @@ mod operations;
 mod recording;
 mod resend;
 mod scripts;
+mod selectors;
 mod serials;
 mod step;
 mod stubs;

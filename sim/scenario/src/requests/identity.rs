@@ -30,10 +30,11 @@ pub(super) fn identity(request: &Request) -> String {
     let has_background = request.background > 0;
     // Reads differ in their filters, and only a write's words are worth a pair of their own.
     let selectors = request.is_write.then_some(&request.operation.words);
+    let operation = &request.operation.selector;
     let files = Vec::from_iter(request.file_calls.iter().filter(|call| !has_digit(call)));
     let effects = format!(
         "{} {has_background} {words:?} {files:?}",
         request.has_changes
     );
-    format!("{endpoint} {is_accepted} {headers:?} {keys:?} {selectors:?} {effects}")
+    format!("{endpoint} {is_accepted} {headers:?} {keys:?} {selectors:?} {operation:?} {effects}")
 }

@@ -6,6 +6,7 @@
 use super::{
     leaves::{leaves, pattern_of},
     recording::Recorded,
+    selectors,
 };
 use serde_json::{Map, Value};
 use squall_input::secrets::suggests_credential;
@@ -34,6 +35,8 @@ pub(super) struct Operation {
     pub(super) is_query: bool,
     /// The words that may select other code, by their fields.
     pub(super) words: BTreeMap<String, String>,
+    /// The further text that [distinguishes its bugs](selectors), such as `op=refund`.
+    pub(super) selector: Option<String>,
 }
 
 /// A request in both executions.
@@ -195,6 +198,7 @@ pub(super) fn learn(requests: &[Repeated<'_>]) -> Vec<Operation> {
             is_query: agreed.as_ref().is_some_and(|stated| stated.is_query),
             name: agreed.map(|stated| stated.name),
             words,
+            selector: None,
         }
     };
     let mut all = Vec::from_iter(requests.iter().map(operation));
@@ -217,6 +221,18 @@ pub(super) fn learn(requests: &[Repeated<'_>]) -> Vec<Operation> {
                 all[*index].name = all[*index].words.get(&field).cloned();
             }
         }
+    }
+    let sent = requests
+        .iter()
+        .zip(&all)
+        .map(|(request, operation)| selectors::Sent {
+            url: request.endpoint,
+            name: operation.name.as_deref(),
+            both: [request.own, request.twin],
+        });
+    let selectors = selectors::find(&Vec::from_iter(sent), &data);
+    for (operation, selector) in all.iter_mut().zip(selectors) {
+        operation.selector = selector;
     }
     all
 }

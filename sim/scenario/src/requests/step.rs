@@ -120,6 +120,8 @@ arguments! {
         send: Line,
         /// the name of its endpoint in reports
         endpoint: Option<Prose>,
+        /// the words in it that may select its operation, such as `op=refund`. They distinguish its bugs
+        operation: Option<Prose>,
         /// the node and the port, if they are not those of the section
         to: Option<Address>,
         /// the headers besides those of the section. Basic credentials are not yet encoded
@@ -170,8 +172,17 @@ impl Step {
     }
 
     /// Returns the endpoint and the names of the parameters and top-level fields, such as
-    /// `PATCH /cards/* (color)`. A name with a digit is probably data, and is left out.
+    /// `PATCH /cards/* (color)`, and then its `operation`.
     pub fn shape(&self) -> String {
+        let shape = self.shape_of_fields();
+        match &self.operation {
+            Some(Prose(operation)) => format!("{shape} {operation}"),
+            None => shape,
+        }
+    }
+
+    /// A name with a digit is probably data, and is left out.
+    fn shape_of_fields(&self) -> String {
         let body = replace(&self.body.0, &mut |_, _| Some("0".into()));
         let object = serde_json::from_str::<serde_json::Map<_, _>>(&body);
         let form = if object.is_ok() || self.binary {

@@ -176,6 +176,7 @@ fn step_of(request: &Recorded) -> Step {
     Step {
         send: Line(request.line.clone()),
         endpoint: None,
+        operation: None,
         to: Some(Address(node, port)),
         headers: List(headers.map(|(name, value)| Header(name, value)).collect()),
         body: Prose(request.body.clone()),
@@ -281,6 +282,8 @@ impl Suite {
             let both = twins[index];
             let url = &urls[index];
             let [mut step, mut twin] = both.map(step_of);
+            step.operation = operation.selector.clone().map(Prose);
+            twin.operation.clone_from(&step.operation);
             let endpoint = operation
                 .name
                 .as_ref()

@@ -280,6 +280,76 @@ fn operations_at_one_url_are_distinct_but_data_and_passwords_are_none() {
 }
 
 #[test]
+fn the_words_that_may_select_an_operation_are_part_of_its_shape() {
+    let shapes = |bodies: &[&str], response: &str| {
+        let requests = bodies
+            .iter()
+            .map(|body| ("POST /api", *body, [response; 2]));
+        let requests = suite(&Vec::from_iter(requests)).requests;
+        let operations = requests.iter().map(|request| {
+            let shape = request.step.shape();
+            let words = shape.split(' ').filter(|word| word.contains('='));
+            Vec::from_iter(words).join(" ")
+        });
+        Vec::from_iter(operations).join(", ")
+    };
+    for (bodies, response, expected) in [
+        (
+            &[r#"{"op": "pay", "to": "ann"}"#][..],
+            r#"{"op": "pay"}"#,
+            "op=pay",
+        ),
+        (
+            &[r#"{"query": "pay(to: \"ann\", id: ID)"}"#],
+            "{}",
+            "query=pay",
+        ),
+        (
+            &[r#"{"command": {"type": "Pay"}}"#],
+            "{}",
+            "command/type=Pay",
+        ),
+        (
+            &[r#"{"do": "pay"}"#, r#"{"do": "tip"}"#],
+            "{}",
+            "do=pay, do=tip",
+        ),
+        (
+            &["<pay>ID</pay>", "<tip>ID</tip>"],
+            "{}",
+            "body=pay+pay, body=tip+tip",
+        ),
+        (
+            &[r#"{"query": "mutation { cards { pay(id: ID) { ok } } }"}"#],
+            "{}",
+            "query=pay",
+        ),
+        // The name of the endpoint has the operation.
+        (
+            &[r#"{"query": "mutation P($n: Int) { pay(n: $n) { ok } }"}"#],
+            "{}",
+            "",
+        ),
+        (&[r#"{"method": "pay", "params": []}"#], "{}", ""),
+        // These are data.
+        (&[r#"{"type": "book"}"#], r#"["book"]"#, ""),
+        (
+            &[r#"{"name": "ann"}"#, r#"{"name": "bob"}"#],
+            r#"["ann", "bob"]"#,
+            ", ",
+        ),
+        (
+            &[r#"{"password": "one"}"#, r#"{"password": "two"}"#],
+            "{}",
+            ", ",
+        ),
+        (&[r#"{"on": true}"#, r#"{"on": false}"#], "{}", ", "),
+    ] {
+        assert_eq!(shapes(bodies, response), expected, "{bodies:?}");
+    }
+}
+
+#[test]
 fn the_number_of_requests_to_send_is_linear_in_the_suite() {
     let sent = |tests| {
         cases(tests)
