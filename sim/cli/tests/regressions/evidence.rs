@@ -132,3 +132,37 @@ client: { binary: python3, args: ['-S', '{system_dir}/client.py'], workloads: [s
     let parts = ["FAILS DIFFERENTLY", "fails with its original workloads"];
     project.expect(VERIFY, 1, &parts);
 }
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn another_line_that_fails_without_a_fault_fails_differently() {
+    // The check has one name, whichever of its lines fails.
+    let system = "ready: up\nchecks: { suite: { run: [sh, '{system_dir}/suite.sh'] } }";
+    let loss =
+        "faults: [{ at: 1s, kill: { target: all, power_loss: true, restart_after: 100ms } }]";
+    let node = |sync: &str, name: &str| {
+        format!(
+            "test -e started || {{ : >started; sync; echo 7 >value; {sync} }}\n\
+             echo {name} >name; echo up"
+        )
+    };
+    let project = Project::new(&node("", "store"), system, loss);
+    project.write(
+        "suite.sh",
+        "grep -qs 7 value || { echo wrong value; exit 1; }\n\
+         grep -q store name || { echo wrong name; exit 1; }",
+    );
+    let plan = keep(&project, " --exact");
+    assert!(plan.contains("needs_fault: true"), "{plan}");
+    project.expect(VERIFY, 1, &["NOT FIXED"]);
+    project.script(&node("", "typo"));
+    project.expect(VERIFY, 1, &["NOT FIXED"]);
+    project.script(&node("sync;", "typo"));
+    project.expect(
+        VERIFY,
+        1,
+        &["FAILS DIFFERENTLY", "new cause   needs no fault"],
+    );
+    project.script(&node("sync;", "store"));
+    project.expect(VERIFY, 0, &["FIXED"]);
+}

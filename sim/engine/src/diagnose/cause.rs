@@ -14,6 +14,7 @@
 mod allowance;
 mod bench;
 mod bill;
+mod calm;
 mod faults;
 mod files;
 mod harm;
@@ -33,6 +34,7 @@ mod work;
 
 pub(crate) use allowance::{Stage, SweepBudget};
 pub(crate) use bill::Bill;
+pub(crate) use calm::{failures_without_faults, passes_without_faults};
 pub use files::assumption;
 pub(crate) use files::surviving;
 pub(crate) use jobs::{ObserveJob, OutputJob, SaveCauseJob};

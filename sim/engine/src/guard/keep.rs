@@ -12,7 +12,10 @@ use crate::{
     artifacts::{SavedRun, plan_path},
     build_info,
     bundle::RunInput,
-    diagnose::reduce,
+    diagnose::{
+        cause::{is_enabled, passes_without_faults},
+        reduce,
+    },
     guard::regression::{self, evidence, header, nearby, survey::Survey},
     input,
     lab::{
@@ -223,6 +226,7 @@ pub fn keep_measured(
         .or_else(|| reduce::confirmed(&given.plan, run.as_ref()?, &target, systems))
         .map(|reduced| reduced.cause);
     let harmless = cause.as_ref().map_or(&[][..], |cause| &cause.harmless);
+    let needs_fault = needs_fault(&mut lab, &given.plan, &target, cause.as_ref(), budget)?;
     let mut alternatives = Vec::new();
     let shrunk = is_small.then(|| fault_ids(&stored));
     if !limits.exact {
@@ -284,6 +288,7 @@ pub fn keep_measured(
         .flat_map(|cause| &cause.signature.place)
         .filter(|part| part.is_testable());
     regression.place = place.map(ToString::to_string).collect();
+    regression.needs_fault = needs_fault;
     regression.workloads =
         regression::original_workloads(&opened.path, &recorded, &kept.plan, systems)?;
     if may_vary && timed.profile().binary.is_some() && !timed.runs_test() && !budget.is_cancelled()
@@ -341,6 +346,26 @@ pub fn keep_measured(
         variations,
         warnings: lab.warnings,
     })
+}
+
+/// Returns whether the failure of a program needs a fault, unless the place of its `cause` says so. Many
+/// lines of a test can fail under one name, and `verify` distinguishes them by that.
+fn needs_fault(
+    lab: &mut Lab<'_>,
+    plan: &Plan,
+    target: &Target,
+    cause: Option<&Cause>,
+    budget: Budget<'_>,
+) -> Result<bool, Error> {
+    let mut place = cause.iter().flat_map(|cause| &cause.signature.place);
+    let is_implied = place.any(|part| part.is_testable() && part.class().is_some());
+    if target.cause.is_none() || is_implied || !is_enabled() {
+        return Ok(false);
+    }
+    match passes_without_faults(lab, plan, target, budget) {
+        Err(Error::Interrupted) => Ok(false),
+        other => other,
+    }
 }
 
 /// Returns `plan` without the faults that have these `ids`, unless others refer to them.

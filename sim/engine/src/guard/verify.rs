@@ -217,6 +217,7 @@ impl fmt::Display for Verification {
         if let Some(cause) = &self.other_cause {
             let parts = self.before.place.iter().chain(&self.before.assertion);
             let parts = parts.map(String::as_str).chain(own_test(&self.before));
+            let parts = parts.chain(self.before.needs_fault.then_some("needs a fault"));
             let place = single_line(&Vec::from_iter(parts).join(", "));
             write!(
                 f,
@@ -432,10 +433,16 @@ pub fn verify(
         .or_else(|| other_test(&before, failing_runs));
     let other_cause = match other_check {
         Some(check) => Some(check),
-        None => match moved::other_cause(&mut lab, &before, failing, limit) {
-            Err(Error::Interrupted) => None,
-            other => other?,
-        },
+        None => {
+            let found = match moved::faultless_cause(&mut lab, &before, failing.clone(), limit) {
+                Ok(None) => moved::other_cause(&mut lab, &before, failing, limit),
+                other => other,
+            };
+            match found {
+                Err(Error::Interrupted) => None,
+                other => other?,
+            }
+        }
     };
     let broken = suite.failed.filter(|_| near.found.is_none());
     // Another test of the regression's command fails with the same fingerprint.
@@ -477,6 +484,7 @@ pub fn verify(
         store.save(&plan, None, &sample, systems);
     }
     for_next.place.retain(|_| other_cause.is_none());
+    for_next.needs_fault &= other_cause.is_none();
     for_next.assertion.take_if(|_| other_cause.is_some());
     if for_next.evidence.is_none() || other_cause.is_some() {
         for_next.evidence = common(&for_next, &results);

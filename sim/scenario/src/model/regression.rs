@@ -31,6 +31,8 @@ arguments! {
         place: Option<UniqueList<Prose>>,
         /// the condition that a test program reported as failed. For another one, `verify` reports FAILS DIFFERENTLY
         assertion: Option<Prose>,
+        /// whether the plan passed without its faults. For a failure that needs none, `verify` then reports FAILS DIFFERENTLY
+        needs_fault: Option<bool>,
         /// texts that mark a violation of that kind as a different, known bug
         except: Option<UniqueList<Prose>>,
         /// the number of `timings` that had the violation
@@ -164,6 +166,8 @@ pub struct Regression {
     pub place: Vec<String>,
     /// The condition that a test program reported as failed.
     pub assertion: Option<String>,
+    /// True if the plan passed without its faults. A `place` can imply that too.
+    pub needs_fault: bool,
     /// Texts that mark a violation of that kind as a different, known bug.
     pub except: Vec<String>,
     /// The number of other timing seeds that had the violation, and the number that were tried.
@@ -192,6 +196,7 @@ impl Regression {
             cause: None,
             place: vec![],
             assertion: None,
+            needs_fault: false,
             except: vec![],
             rate: None,
             faults: None,
@@ -215,6 +220,7 @@ impl From<RegressionSection> for Regression {
             violation: section.violation.map(|text| text.0),
             cause: section.cause.map(|text| text.0),
             assertion: section.assertion.map(|assertion| assertion.0),
+            needs_fault: section.needs_fault == Some(true),
             place: section.place.map(texts).unwrap_or_default(),
             except: section.except.map(texts).unwrap_or_default(),
             rate: rate.map(|(failed, timings)| Reproduction {
@@ -252,6 +258,7 @@ impl From<Regression> for RegressionSection {
             violation: regression.violation.map(Prose),
             cause: regression.cause.map(Prose),
             assertion: regression.assertion.map(Prose),
+            needs_fault: regression.needs_fault.then_some(true),
             place: (!place.is_empty()).then_some(UniqueList(place)),
             except: (!except.is_empty()).then_some(UniqueList(except)),
             failed: regression.rate.map(|rate| Number(rate.failed)),

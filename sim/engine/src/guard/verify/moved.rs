@@ -6,11 +6,8 @@ use crate::{
     lab::{budget::Budget, experiment::Lab},
     violation::Target,
 };
-use squall_report::{Cause, Extent, Place, RunResult};
+use squall_report::{Cause, Extent, Place, RunFinding, RunResult};
 use squall_scenario::{Plan, Regression};
-
-/// The most failing runs that are tested.
-const RUNS_MAX: usize = 20;
 
 /// Returns the place that `keep` has recorded.
 pub(super) fn place_of(recorded: &Regression) -> Result<Vec<Place>, Error> {
@@ -38,6 +35,45 @@ pub(super) fn other_assertion<'r>(
     Option::<Vec<_>>::from_iter(current)?.into_iter().next()
 }
 
+/// Returns whether the bug is known to occur only with a fault.
+fn needs_fault(recorded: &Regression) -> Result<bool, Error> {
+    let is_of_fault = |part: &Place| part.class().is_some();
+    Ok(recorded.needs_fault || place_of(recorded)?.iter().any(is_of_fault))
+}
+
+/// Returns whether two failures of a program report the same, apart from numbers.
+fn read_alike(a: &RunFinding, b: &RunFinding) -> bool {
+    let words = |finding: &RunFinding| finding.summary.replace(char::is_numeric, "");
+    (&a.test, &a.assertion, words(a)) == (&b.test, &b.assertion, words(b))
+}
+
+/// Describes the failure of the `failing` runs, if the bug needed a fault, and the plan now always fails
+/// without one, as they all do. That takes a few runs, and no recorded place.
+pub(super) fn faultless_cause<'r>(
+    lab: &mut Lab<'_>,
+    recorded: &Regression,
+    failing: impl Iterator<Item = (Plan, &'r RunResult)>,
+    budget: Budget<'_>,
+) -> Result<Option<String>, Error> {
+    let Some(target) = Target::of_regression(recorded).filter(Target::is_narrow) else {
+        return Ok(None);
+    };
+    let mut findings = failing.filter_map(|(plan, run)| Some((plan, target.finding_in(run)?)));
+    let Some((plan, first)) = findings.next() else {
+        return Ok(None);
+    };
+    if !cause::is_enabled() || !needs_fault(recorded)? {
+        return Ok(None);
+    }
+    let Some(calm) = cause::failures_without_faults(lab, &plan, first, budget)? else {
+        return Ok(None);
+    };
+    // A run that fails otherwise may still have the recorded bug.
+    let is_explained = |finding: &RunFinding| calm.iter().any(|other| read_alike(finding, other));
+    let is_new = is_explained(first) && findings.all(|(_, finding)| is_explained(finding));
+    Ok(is_new.then(|| format!("needs no fault: {}", calm[0].reason())))
+}
+
 /// Describes the cause of the `failing` runs, if experiments show that none is at the recorded place.
 /// In any doubt, they count as the recorded bug.
 pub(super) fn other_cause<'r>(
@@ -53,12 +89,8 @@ pub(super) fn other_cause<'r>(
         return Ok(None);
     };
     let mut first = None;
-    for (index, (plan, run)) in failing.enumerate() {
-        let Some(target) = violation
-            .finding_in(run)
-            .filter(|_| index < RUNS_MAX)
-            .map(Target::of_finding)
-        else {
+    for (plan, run) in failing {
+        let Some(target) = violation.finding_in(run).map(Target::of_finding) else {
             return Ok(None);
         };
         if cause::shares_place(lab, &plan, &target, &place, budget)? != Some(false) {
