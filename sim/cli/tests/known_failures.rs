@@ -473,7 +473,7 @@ fn a_short_strict_sweep_of_a_swarm_passes() {
 }
 
 #[test]
-fn marking_a_finding_covers_its_consequences_but_no_crash_or_earlier_violation() {
+fn marking_a_finding_covers_the_violations_of_its_runs_that_have_no_entry_of_their_own() {
     let mut run = record(&["a/lost: x", "b/late: x", "c/first: x", "no-panic/panic: x"]);
     let first = run.findings.iter_mut().find(|found| found.checker == "c");
     first.unwrap().at_s = Some(0.5);
@@ -491,10 +491,8 @@ fn marking_a_finding_covers_its_consequences_but_no_crash_or_earlier_violation()
     };
     assert_eq!(mark(" --only").len(), 1);
     let added = mark("").remove(1);
-    assert_eq!(
-        [added.fingerprints, added.scenarios, added.with],
-        [["b/late"], ["s"], ["a/lost"]]
-    );
+    assert_eq!(added.fingerprints, ["b/late", "c/first"]);
+    assert_eq!([added.scenarios, added.with], [["s"], ["a/lost"]]);
 }
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

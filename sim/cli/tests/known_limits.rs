@@ -1,5 +1,7 @@
 //! Tests that a marked bug covers itself on other seeds, and no bug that only looks like it.
 
+mod marking;
+
 use crate::{
     empty_runs::Project,
     support::{squall, text},

@@ -116,8 +116,8 @@ fn a_bug_is_found_kept_and_verified_from_a_subdirectory_without_flags() {
     let run = reduced.strip_suffix("/cause").unwrap();
     assert!(run.starts_with("../../reports/runs/"), "{swept}");
     project.expect(dir, &format!("replay {run}"), 1, "INVALID");
-    let note = format!("note: using the latest failure, {run}\n");
-    project.expect(dir, "check", 1, &format!("INVALID  {run} on serve\n"));
+    let note = format!("note: using the latest failure, {reduced}\n");
+    project.expect(dir, "check", 1, &format!("INVALID  {reduced} on serve\n"));
     project.expect(dir, "export --out x.zip", 0, &note);
     let checked = project.run(dir, "check x.zip --json", 1).0;
     assert_eq!(

@@ -235,8 +235,11 @@ pub(crate) fn destination(saved: &SavedRun, out: Option<&Path>) -> Result<PathBu
     })
 }
 
-/// Returns the default file name of an archive, formed from the last two components of `dir`.
+/// Returns the default file name of an archive, formed from the last two components of `dir`, or of
+/// the saved run from which it was derived.
 fn default_name(dir: &Path) -> PathBuf {
+    let is_run = |parent: &&Path| SavedRun::new(parent).provenance_path().exists();
+    let dir = dir.parent().filter(is_run).unwrap_or(dir);
     let parts: Vec<_> = dir.iter().map(|part| part.to_string_lossy()).collect();
     format!("{}.zip", parts[parts.len().saturating_sub(2)..].join("-")).into()
 }

@@ -10,7 +10,7 @@ use std::{
     sync::Mutex,
 };
 
-pub use latest_failure::latest_failure;
+pub use latest_failure::{LatestFailure, latest_failure};
 pub use search::{IgnoredFile, UserProject, read as read_project_file};
 pub use subject::Subject;
 

@@ -3,13 +3,15 @@
 
 use crate::{
     CommandLine, Sweep,
-    bugs::{Bug, CauseLine, CodePlace, Extent, SHRUNK_DIR},
+    bugs::{Bug, CauseLine, CodePlace, Extent, SHRUNK_DIR, Severity},
     cause::NO_PANIC,
     failure::Violation,
     hints::Hints,
     plain::count,
+    result::RunFinding,
 };
 use squall_history::stacks::StackDump;
+use squall_judge::SymptomKind;
 
 /// The run that a diagnosis describes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -116,6 +118,19 @@ fn untested_line(bug: &Bug<'_>) -> Option<CauseLine> {
     Some(CauseLine::new("more", text))
 }
 
+/// Returns a correction if the `shown` violation of `bug` looks like a loss, but reruns have found none.
+fn severity_line(bug: &Bug<'_>, shown: Option<&RunFinding>) -> Option<CauseLine> {
+    let is_loss = matches!(
+        shown?.symptom.as_ref()?.kind,
+        SymptomKind::LostWrite | SymptomKind::UndoneWrite
+    );
+    let worst = bug.runs.iter().filter_map(|run| run.severity()).max();
+    // Only for such a bug do reruns test each run that may have lost a write.
+    let is_stale = bug.key.has_no_place() && worst == Some(Severity::StaleRead);
+    let text = "in the sweep's runs this is only a stale read: later reads find the write";
+    (is_loss && is_stale).then(|| CauseLine::new("note", text))
+}
+
 /// Returns the short form of the cause or, if that was not tested, of the faults.
 fn brief_cause(bug: &Bug<'_>, violation: Option<&Violation>, origin: Origin) -> Vec<CauseLine> {
     let mut lines = match bug.cause() {
@@ -169,6 +184,11 @@ fn not_tested(bug: &Bug<'_>) -> CauseLine {
 }
 
 impl Sweep {
+    /// Returns the directory of the saved run that the report's entry for `bug` describes.
+    pub fn described_run(&self, bug: &Bug<'_>) -> Option<String> {
+        self.diagnosis(bug).shown
+    }
+
     pub(crate) fn diagnosis<'s>(&'s self, bug: &Bug<'s>) -> Diagnosis<'s> {
         let (record, fingerprint) = (bug.example, bug.example.group());
         let kept = record.kept.as_deref().unwrap_or_default();
@@ -223,6 +243,11 @@ impl Sweep {
         let stacks = stacks.or_else(|| Some(summary(kept)?.stacks(fingerprint)));
         let stacks = stacks.unwrap_or_default();
         let places = where_lines(bug, violation, &stacks, &hints);
+        let findings = source.map(|it| it.findings()).unwrap_or_default();
+        let described = findings.iter().find(|it| it.fingerprint == fingerprint);
+        let severity = severity_line(bug, described.or(bug.finding()));
+        let known = self.known_runs_like(bug);
+        let known = known.map(|text| CauseLine::new("known", text));
         let [mut lines, mut brief] = [
             self.lines_of(bug, violation, origin),
             brief_cause(bug, violation, origin),
@@ -235,6 +260,8 @@ impl Sweep {
                 places
                     .iter()
                     .cloned()
+                    .chain(severity.clone())
+                    .chain(known.clone())
                     .chain(merged_line(bug))
                     .chain(untested_line(bug)),
             );

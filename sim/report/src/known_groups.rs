@@ -1,8 +1,8 @@
 //! Groups the known failures of a sweep for reports, and finds those whose rate has jumped.
 
 use crate::{
-    CommandLine, KnownFailure, Sweep, known::FailureRate, plain::count, tally::KnownRuns,
-    thresholds::UNGUIDED_EVERY,
+    CommandLine, KnownFailure, Sweep, bugs::Bug, known::FailureRate, plain::count,
+    tally::KnownRuns, thresholds::UNGUIDED_EVERY,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,6 +53,12 @@ impl KnownGroup<'_> {
             .into_iter()
             .next()
     }
+}
+
+/// Returns whether a report lists the bug of `entry` as `bug`, or as a part of it.
+fn has_id_of(entry: &KnownFailure, bug: &Bug<'_>) -> bool {
+    let mut parts = bug.merged.iter().chain([bug]);
+    (entry.bug()).is_some_and(|own| parts.any(|part| part.key.id() == own.id()))
 }
 
 /// Returns `fingerprints`, followed by the id of the entry's bug if it has one.
@@ -119,7 +125,28 @@ impl Sweep {
 
     /// Returns a group for each entry that covers a run, in the order of the entries. A run with
     /// several known failures is in several groups.
+    ///
+    /// A bug is either known or fails the sweep. If any of its runs is beyond the limits of its entry,
+    /// the others are only [counted](Sweep::known_runs_like).
     pub(crate) fn known_groups(&self) -> Vec<KnownGroup<'_>> {
+        let mut groups = self.covered_groups();
+        if !groups.is_empty() {
+            let bugs = self.bugs();
+            groups.retain(|group| !bugs.iter().any(|bug| has_id_of(group.entry, bug)));
+        }
+        groups
+    }
+
+    /// Describes the runs that have the id of the failing `bug`, but that an entry covers.
+    pub(crate) fn known_runs_like(&self, bug: &Bug<'_>) -> Option<String> {
+        let mut groups = self.covered_groups();
+        groups.retain(|group| has_id_of(group.entry, bug));
+        let runs = count(groups.iter().map(|group| group.count).sum(), "more run");
+        let link = &groups.first()?.entry.link;
+        Some(format!("{runs} with this id, within the limits of {link}"))
+    }
+
+    fn covered_groups(&self) -> Vec<KnownGroup<'_>> {
         let mut groups = BTreeMap::new();
         for ((entry, fingerprint), runs) in self.tallies().flat_map(|tally| &tally.known) {
             let group = groups.entry(*entry).or_insert_with(|| KnownGroup {

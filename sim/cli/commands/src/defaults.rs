@@ -29,6 +29,10 @@ const IN_TOP_DIRECTORY: [(&str, &str); 5] = [
     ("night page", "out"),
 ];
 
+/// The commands that work on a failure's plans and samples. They reach the run that a report describes
+/// through its original, whereas all others repeat or read that run itself.
+const USING_ORIGINAL: [&str; 5] = ["bisect", "explain", "keep", "shrink", "verify"];
+
 /// Makes the arguments optional that may have a default, and states that in their help.
 pub(crate) fn optional(program: Command) -> Command {
     map_commands(program, &|name, command| {
@@ -57,6 +61,8 @@ pub(crate) struct Defaults {
     values: Vec<(&'static str, Vec<PathBuf>)>,
     /// The run or scenario that was chosen for the user, as a note.
     pub(crate) choice: Option<String>,
+    /// The report directory of the run that was chosen.
+    report_dir: Option<PathBuf>,
 }
 
 impl Defaults {
@@ -66,10 +72,25 @@ impl Defaults {
         let reports = project.map_or(Path::new("reports"), |it| &it.file.reports);
         if given.lacks("plan") {
             let reports = given.paths("reports").pop().unwrap_or(reports.into());
-            let run = latest_failure(&reports, given.name == "check")?;
+            let failure = latest_failure(&reports, given.name == "check")?;
+            defaults.report_dir = Some(failure.dir);
+            let run = if USING_ORIGINAL.contains(&given.name.as_str()) {
+                failure.original
+            } else {
+                failure.described
+            };
             let shown = CommandLine::quote(&run);
             defaults.choice = Some(format!("using the latest failure, {shown}"));
             defaults.values.push(("plan", vec![run]));
+        }
+        // The regressions guard the real system, which a sweep with a planted bug does not test.
+        let plants_bug = given.name == "sweep" && given.has("bug") && given.has("paths");
+        if plants_bug && given.lacks("no_regressions") && regressions_dir().is_some() {
+            let note = "with --bug, only the named paths run, and no other regressions";
+            defaults.choice = Some(note.to_string());
+            defaults
+                .values
+                .push(("no_regressions", vec!["true".into()]));
         }
         let Some(project) = project else {
             return Ok(defaults);
@@ -187,11 +208,8 @@ impl Defaults {
     pub(crate) fn system_of_latest_failure(&self, given: &Invocation) -> Option<PathBuf> {
         let needs_system =
             given.lacks("system") && (given.name != "export" || given.has("standalone"));
-        let (_, runs) = self
-            .values
-            .iter()
-            .find(|it| needs_system && it.0 == "plan")?;
-        let options = PreparedSweep::resumed_system_options(runs[0].ancestors().nth(2)?);
+        let dir = self.report_dir.as_ref().filter(|_| needs_system)?;
+        let options = PreparedSweep::resumed_system_options(dir);
         let (_, file) = options.into_iter().find(|(name, _)| name == "--system")?;
         Some(file.into())
     }

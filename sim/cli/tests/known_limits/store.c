@@ -1,5 +1,6 @@
 // An HTTP store with a journal, and the bug that its argument names. After a restart, `early` finds
-// no key for 300 ms, and `forgetful` skips the whole journal.
+// no key for 300 ms, and `forgetful` skips the whole journal. `overwriting` is like `early`, but also
+// drops the writes of those 300 ms.
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -17,7 +18,7 @@ int main(int argc, char **argv) {
     const char *bug = argv[argc - 1];
     struct { unsigned key; char value[32]; } record;
     static char values[10][32];
-    double ready = !access("journal", F_OK) && !strcmp(bug, "early") ? now() + 0.3 : 0;
+    double ready = !access("journal", F_OK) && (!strcmp(bug, "early") || !strcmp(bug, "overwriting")) ? now() + 0.3 : 0;
     int journal = open("journal", O_RDWR | O_CREAT | O_APPEND, 0644);
     while (strcmp(bug, "forgetful") && read(journal, &record, sizeof record) == sizeof record)
         strcpy(values[record.key], record.value);
@@ -31,7 +32,8 @@ int main(int argc, char **argv) {
         memset(&record, 0, sizeof record);
         int client = accept(listener, NULL, NULL);
         if (read(client, request, sizeof request - 1) > 0 && sscanf(request, "%*s /k%1u=%31s", &record.key, record.value) > 0) {
-            if (*record.value && write(journal, &record, sizeof record) == sizeof record)
+            int is_dropped = !strcmp(bug, "overwriting") && now() < ready;
+            if (*record.value && !is_dropped && write(journal, &record, sizeof record) == sizeof record)
                 strcpy(values[record.key], record.value);
             const char *result = !*record.value && now() < ready ? "" : values[record.key];
             dprintf(client, "HTTP/1.1 %s\r\nConnection: close\r\nContent-Length: %zu\r\n\r\n%s",

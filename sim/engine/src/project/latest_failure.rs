@@ -1,9 +1,14 @@
 //! Finds the failure that commands use if they are given no run.
 
 use super::subject::Subject;
-use crate::{Error, artifacts::SavedRun, guard::known::KnownSources};
+use crate::{
+    Error,
+    artifacts::SavedRun,
+    guard::known::KnownSources,
+    search::sweep::{outcome::load_summaries, records::record_files},
+};
 use squall_collections::DynSort;
-use squall_report::{KnownFailures, RunResult, RunStatus, TestResult};
+use squall_report::{KnownFailures, RunResult, RunStatus, Sweep, TestResult};
 use std::{
     cmp::Reverse,
     fs,
@@ -18,12 +23,23 @@ enum Rank {
     Known,
 }
 
-/// Returns the directory of a failed run from the newest command below `reports` that saved one.
+/// The saved runs of the failure that commands use by default.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct LatestFailure {
+    /// The run that the report's entry describes. It has only the needed faults, if those are known.
+    pub described: PathBuf,
+    /// The run from which that one was derived. A command that reduces it continues from there, and
+    /// still has the original workloads.
+    pub original: PathBuf,
+    /// The report directory of the command that saved them.
+    pub dir: PathBuf,
+}
+
+/// Returns a failure of the newest command below `reports` that saved one.
 ///
-/// Of a sweep's failures, this prefers a violation, then one that has been shrunk, and then the
-/// cheapest. Known failures are used only if there is no other. With `needs_history`, it skips a
-/// failure of which only the plan was saved.
-pub fn latest_failure(reports: &Path, needs_history: bool) -> Result<PathBuf, Error> {
+/// Of a sweep's failures, this is the first violation in its report. Known failures are used only if
+/// there is no other. With `needs_history`, it skips a failure of which only the plan was saved.
+pub fn latest_failure(reports: &Path, needs_history: bool) -> Result<LatestFailure, Error> {
     let known = KnownSources::default().load(vec![]).unwrap_or_default();
     let mut dirs = subdirectories(&reports.join("runs"));
     dirs.sort_by_cached_key(|dir| Reverse(creation_order(dir)));
@@ -31,7 +47,7 @@ pub fn latest_failure(reports: &Path, needs_history: bool) -> Result<PathBuf, Er
     for dir in dirs {
         match best_failure(&dir, &known) {
             Some(Ranked { run, .. })
-                if needs_history && !SavedRun::new(&run).history_path().exists() => {}
+                if needs_history && !SavedRun::new(&run.described).history_path().exists() => {}
             Some(Ranked {
                 rank: Rank::Known,
                 run,
@@ -85,48 +101,94 @@ fn creation_order(dir: &Path) -> CreationOrder {
     }
 }
 
-/// The directory of a failed run, with its rank. The best is the least.
+/// A failure, with its rank. The best is the least.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Ranked {
     rank: Rank,
-    run: PathBuf,
+    run: LatestFailure,
 }
 
 fn best_failure(dir: &Path, known: &KnownFailures) -> Option<Ranked> {
-    let log = fs::read(dir.join("records.jsonl")).ok();
-    let Some(log) = log else {
+    let files = record_files(dir).unwrap_or_default();
+    if files.is_empty() {
         let runs = subdirectories(dir).into_iter();
         let runs = runs.flat_map(|scenario| subdirectories(&scenario));
-        return runs
-            .filter_map(|run| {
-                Some(Ranked {
-                    rank: rank_of_files(&run)?,
-                    run,
-                })
+        let ranked = |run: PathBuf| {
+            Some(Ranked {
+                rank: rank_of_files(&run)?,
+                run: LatestFailure {
+                    described: run.clone(),
+                    original: run,
+                    dir: dir.to_path_buf(),
+                },
             })
-            .min();
+        };
+        return runs.filter_map(ranked).min();
+    }
+    let failures = Vec::from_iter(files.iter().flat_map(|file| failures_in(file, dir)));
+    first_entry(&failures, known.clone(), dir).or_else(|| {
+        let Ranked { run, .. } = first_entry(&failures, KnownFailures::default(), dir)?;
+        let rank = Rank::Known;
+        Some(Ranked { rank, run })
+    })
+}
+
+/// Returns the failed runs in a record `file` of the sweep in `dir`. Each names its saved run only if
+/// that still exists.
+fn failures_in(file: &Path, dir: &Path) -> Vec<RunResult> {
+    // The stored path is relative to the directory in which the sweep was started.
+    let located = |kept: String| {
+        let kept = Path::new(&kept);
+        let scenario = dir.join(kept.parent()?.file_name()?);
+        let run = SavedRun::new(scenario.join(kept.file_name()?));
+        let exists = run.plan_path().exists();
+        exists.then(|| run.dir().display().to_string())
+    };
+    let log = fs::read(file).unwrap_or_default();
+    let failure = |line: &[u8]| {
+        let mut record = RunResult::from_line(line).ok()?;
+        record.kept = record.kept.take().and_then(located);
+        (record.test_result() == TestResult::Failed).then_some(record)
     };
     let lines = log.split(|byte| *byte == b'\n');
-    let failures = lines.filter_map(|line| {
-        let record = RunResult::from_line(line).ok()?;
-        // The stored path is relative to the directory in which the sweep was started.
-        let kept = Path::new(record.kept.as_ref()?);
-        let run = dir
-            .join(kept.parent()?.file_name()?)
-            .join(kept.file_name()?);
-        if record.test_result() != TestResult::Failed || !run.join("plan.yaml").exists() {
-            return None;
-        }
-        let rank = match record.verdict {
-            _ if record.is_known(known) => Rank::Known,
-            RunStatus::Invalid => Rank::Violation,
-            _ => Rank::NoVerdict,
+    lines.filter_map(failure).collect()
+}
+
+/// Returns the example of the first entry in a report on `failures`, and prefers a violation.
+fn first_entry(failures: &[RunResult], known: KnownFailures, dir: &Path) -> Option<Ranked> {
+    let mut sweep = Sweep::with_known_failures(known);
+    for failure in failures {
+        sweep.add_result(failure.clone());
+    }
+    load_summaries(&mut sweep, &|_| {});
+    let bugs = sweep.bugs();
+    let listed = bugs
+        .iter()
+        .chain(bugs.iter().filter_map(|bug| bug.untested.as_deref()));
+    let examples = listed.filter_map(|bug| {
+        let example = PathBuf::from(bug.example.kept.as_ref()?);
+        let described = sweep.described_run(bug).map(PathBuf::from);
+        let described = described.filter(|run| SavedRun::new(run).plan_path().exists());
+        let described = described.unwrap_or_else(|| example.clone());
+        // In the example itself, commands would choose another violation.
+        let original = if bug.is_secondary {
+            described.clone()
+        } else {
+            example
         };
-        let is_shrunk = run.join("plan.min.yaml").exists();
-        // Simulated time approximates the cost, because it is the same on every machine.
-        Some((rank, !is_shrunk, (record.sim_s * 1e3) as u64, run))
+        let rank = if bug.example.verdict == RunStatus::Invalid {
+            Rank::Violation
+        } else {
+            Rank::NoVerdict
+        };
+        let run = LatestFailure {
+            described,
+            original,
+            dir: dir.to_path_buf(),
+        };
+        Some(Ranked { rank, run })
     });
-    failures.min().map(|(rank, _, _, run)| Ranked { rank, run })
+    examples.min_by_key(|example| example.rank)
 }
 
 /// Ranks a run that was saved outside a sweep. Returns `None` if it did not fail.

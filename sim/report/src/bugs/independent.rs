@@ -38,7 +38,9 @@ pub(super) fn explains(origin: &RunFinding, finding: &RunFinding) -> bool {
 /// Returns whether two violations of a run probably show one defect.
 fn are_alike(a: &RunFinding, b: &RunFinding) -> bool {
     let sites = |it: &RunFinding| it.bug().signature.unwrap_or_default().lost_sites();
-    let is_wrong_result = |it: &RunFinding| it.checker != NO_PANIC && !is_outage(&it.checker);
+    let is_wrong_result = |it: &RunFinding| {
+        ![NO_PANIC, squall_judge::NEVER].contains(&&*it.checker) && !is_outage(&it.checker)
+    };
     let has_no_symptom = a.family().is_none() || b.family().is_none();
     // A broken step is reported when it happens, so it cannot have caused an earlier result.
     let precedes_step = |result: &RunFinding, step: &RunFinding| {
@@ -85,7 +87,16 @@ impl RunResult {
     /// Returns the violations besides the main one that no other accounts for.
     pub(crate) fn independent_violations(&self) -> Vec<&RunFinding> {
         let mut listed = Vec::from_iter(self.violations().take(1));
-        let candidates = self.distinct_violations().skip(1);
+        // No fingerprint distinguishes a later symptom of another family, so it needs its own entry.
+        let distinct = Vec::from_iter(self.distinct_violations());
+        let has_other_family = |later: &&RunFinding| {
+            distinct.iter().any(|first| {
+                let families = first.family().zip(later.family());
+                first.fingerprint == later.fingerprint && families.is_some_and(|(a, b)| a != b)
+            })
+        };
+        let later = self.violations().filter(has_other_family);
+        let candidates = distinct.iter().copied().skip(1).chain(later);
         for finding in candidates.filter(|_| self.filed_violation().is_some()) {
             if !self.violations().any(|it| explains(it, finding))
                 && !listed.iter().any(|it| are_alike(it, finding))

@@ -6,6 +6,7 @@ use crate::{
     bugs::{Cause, Extent, FileSite, Place, Signature},
     result::{RunFinding, RunResult},
 };
+use squall_judge::SymptomKind;
 
 /// Returns a violation whose cause is the loss of `file`, or was not tested if that is empty.
 fn violation(name: &str, file: &str) -> RunFinding {
@@ -100,8 +101,8 @@ impl Job {
         for entry in marking.entries.iter().chain(&marking.consequences) {
             let line = mark_line(entry, &marking.fingerprint);
             let mark: serde_json::Value = serde_json::from_str(&line).unwrap();
-            let expected = entry.fingerprints.first().map_or("a/lost", String::as_str);
-            assert_eq!(mark["known"]["fingerprint"], expected);
+            let expected = entry.fingerprints.first().unwrap_or(&marking.fingerprint);
+            assert_eq!(mark["known"]["fingerprint"], *expected);
             self.read(&line);
             assert!(self.0.marks().contains(entry), "{line}");
         }
@@ -450,4 +451,214 @@ fn a_merged_bug_that_later_fails_on_its_own_has_its_own_row() {
     assert_eq!(job.rows(), ["s new 18"]);
     job.night(&[(9, lost("log"))]);
     assert_eq!(job.rows().len(), 2, "{:?}", job.rows());
+}
+
+/// Returns a violation at this time, which is tested if it has a `place`.
+fn placed(name: &str, at_s: f64, place: Option<Place>) -> RunFinding {
+    let cause = place.map(|place| Cause::new(Signature::at([place]), Extent::Repeat));
+    RunFinding {
+        at_s: Some(at_s),
+        cause: cause.map(Box::new),
+        ..violation(name, "")
+    }
+}
+
+/// Returns a missed write with this symptom.
+fn missed(name: &str, kind: SymptomKind, place: Option<Place>) -> RunFinding {
+    let symptom = serde_json::json!({ "kind": kind, "summary": "missed", "ops": [] });
+    RunFinding {
+        symptom: Some(serde_json::from_value(symptom).unwrap()),
+        ..placed(name, 1.0, place)
+    }
+}
+
+fn crash(function: &str, is_later: bool) -> RunFinding {
+    let place = (!is_later).then_some(Place::Error);
+    RunFinding {
+        fingerprint: format!("no-panic/panic/{function}"),
+        is_later,
+        ..placed("no-panic/panic", 2.0, place)
+    }
+}
+
+/// The failures of the scenarios `a` and `b` in a first sweep, and in the next if that tests more.
+struct Marked {
+    name: &'static str,
+    first: [Vec<Vec<RunFinding>>; 2],
+    next: Option<[Vec<Vec<RunFinding>>; 2]>,
+}
+
+fn marked_sweeps() -> Vec<Marked> {
+    use SymptomKind::{AppliedTwice, LostWrite, StaleRead};
+    let restart = || Some(Place::Needs("restart"));
+    let stale = |name, place| vec![missed(name, StaleRead, place)];
+    let lost = |name, place| vec![missed(name, LostWrite, place)];
+    let outage = || placed("liveness/not-served", 0.5, None);
+    let same = |name, first| Marked {
+        name,
+        first,
+        next: None,
+    };
+    let mut distinct = stale("a/order", None);
+    distinct[0].fault_classes = Some(BTreeSet::new());
+    let twice = |place| RunFinding {
+        is_later: true,
+        label: "later".into(),
+        ..missed("a/order", AppliedTwice, place)
+    };
+    vec![
+        same(
+            "a repeat is worse than the example",
+            [
+                vec![stale("a/order", restart()), lost("a/order", restart())],
+                vec![],
+            ],
+        ),
+        same(
+            "one bug has other fingerprints in other runs and scenarios",
+            [
+                vec![
+                    stale("a/order", restart()),
+                    lost("b/lost", restart()),
+                    lost("b/lost", restart()),
+                ],
+                vec![stale("a/order", restart())],
+            ],
+        ),
+        same(
+            "a crash comes with an earlier outage and a second crash",
+            [
+                vec![vec![crash("first", false), outage(), crash("second", true)]],
+                vec![],
+            ],
+        ),
+        same(
+            "two wrong results come in either order",
+            [
+                vec![
+                    vec![placed("a/x", 2.0, restart()), placed("b/y", 1.0, None)],
+                    vec![placed("b/y", 1.0, restart()), placed("c/z", 2.0, None)],
+                ],
+                vec![],
+            ],
+        ),
+        same(
+            "an untested run cannot have the tested bug",
+            [vec![stale("a/order", restart())], vec![distinct]],
+        ),
+        same(
+            "a later violation has a symptom of another family",
+            [
+                vec![vec![
+                    missed("a/order", StaleRead, restart()),
+                    twice(restart()),
+                ]],
+                vec![],
+            ],
+        ),
+        Marked {
+            name: "the untested runs are in another scenario, and have a further violation",
+            first: [
+                vec![stale("a/order", restart())],
+                vec![vec![
+                    missed("b/lost", StaleRead, None),
+                    placed("c/z", 2.0, None),
+                ]],
+            ],
+            next: Some([
+                vec![stale("a/order", restart())],
+                vec![vec![
+                    missed("b/lost", StaleRead, restart()),
+                    placed("c/z", 2.0, None),
+                ]],
+            ]),
+        },
+    ]
+}
+
+impl Job {
+    /// Adds a nightly run with these failed runs of the scenarios `a` and `b`.
+    fn night_with(&mut self, runs: &[Vec<Vec<RunFinding>>; 2]) -> Sweep {
+        let once =
+            |runs: &Vec<Vec<RunFinding>>| Vec::from_iter(runs.iter().map(|run| (1, run.clone())));
+        let [a, b] = runs.each_ref().map(once);
+        self.night_of(&[("a", &a[..]), ("b", &b[..])])
+    }
+}
+
+#[test]
+fn a_sweep_passes_once_all_its_entries_are_marked_but_a_new_bug_does_not() {
+    for Marked { name, first, next } in marked_sweeps() {
+        for is_by_id in [true, false] {
+            let mut job = Job::default();
+            let sweep = job.night_with(&first);
+            assert!(!sweep.passed(), "{name}");
+            for bug in sweep.bugs() {
+                if is_by_id {
+                    job.mark(&bug.key.id());
+                } else {
+                    job.mark(bug.fingerprints()[0].0);
+                }
+            }
+            let mut runs = next.clone().unwrap_or(first.clone());
+            let again = job.night_with(&runs);
+            assert!(
+                again.passed(),
+                "{name}, {is_by_id}: {:#?}",
+                again.failures()
+            );
+
+            let beside_known = [runs[0][0].clone(), vec![crash("new", true)]].concat();
+            runs[0].extend([beside_known, vec![crash("second", false)]]);
+            assert_eq!(
+                job.night_with(&runs).failures().len(),
+                2,
+                "{name}, {is_by_id}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_bug_with_a_run_beyond_its_entry_is_not_also_listed_as_known() {
+    let run = |kind| vec![missed("a/order", kind, Some(Place::Needs("restart")))];
+    let (stale, lost) = (run(SymptomKind::StaleRead), run(SymptomKind::LostWrite));
+    let id = stale[0].bug().id();
+    let mut job = Job::default();
+    job.night_with(&[vec![stale.clone()], vec![]]);
+    job.mark(&id);
+    for (worse, elsewhere) in [(vec![lost], vec![]), (vec![], vec![stale.clone()])] {
+        let sweep = job.night_with(&[[vec![stale.clone()], worse].concat(), elsewhere]);
+        assert_eq!(sweep.bugs()[0].key.id(), id);
+        assert!(sweep.known_groups().is_empty());
+        let report = Format::TEXT.sweep(&sweep).unwrap();
+        assert!(!report.contains("KNOWN"), "{report}");
+        assert!(
+            report.contains("1 more run with this id, within the limits of T-1"),
+            "{report}"
+        );
+    }
+}
+
+#[test]
+fn an_entry_without_an_operation_covers_the_requests_that_its_release_did_not_distinguish() {
+    let race = |sent: &str| {
+        let place = [Place::Request("POST /a".into()), Place::Sent(sent.into())];
+        let mut finding = violation("no-panic/request-race", "");
+        finding.cause = Some(Cause::new(Signature::at(place), Extent::Complete).into());
+        finding
+    };
+    let pay = "POST /a (op with x) op=pay";
+    let tip = "POST /a (op with x) op=tip";
+    let both = format!("{pay} with {tip}");
+    for (marked, covered) in [
+        ("POST /a (op with x)", [true; 3]),
+        (pay, [true, false, false]),
+    ] {
+        let mut entry = KnownFailure::default();
+        entry.set_bug(race(marked).bug());
+        let known = KnownFailures::new(vec![entry], 0);
+        let is_known = |sent: &str| run(0, &[race(sent)]).is_known(&known);
+        assert_eq!([pay, tip, &both].map(is_known), covered, "{marked}");
+    }
 }

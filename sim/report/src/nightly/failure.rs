@@ -4,6 +4,7 @@ use super::KnownIssue;
 use crate::{
     CommandLine,
     bugs::{BugKey, Severity, Signature},
+    cause::covers,
     result::is_zero,
 };
 use serde::{Deserialize, Deserializer, Serialize, de::Error};
@@ -66,6 +67,9 @@ pub struct NightlyFailure {
     /// The fingerprint, such as `liveness/not-served`.
     #[serde(deserialize_with = "read_fingerprints")]
     pub fingerprint: String,
+    /// The fingerprints that only other runs of a tested bug have.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) other_fingerprints: BTreeSet<String>,
     /// The number of failed runs.
     pub count: u64,
     /// The seed of the smallest failed run.
@@ -131,7 +135,8 @@ pub struct NightlyFailure {
     /// The reason of that run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reduced_why: Option<String>,
-    /// The fingerprints of the findings that followed a tested bug, and that it does not cover.
+    /// The fingerprints of the runs' findings that have no entry in the report, and that the entry
+    /// for their bug does not cover.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) consequences: BTreeSet<String>,
     /// The description of the jump in the rate of a known failure.
@@ -153,6 +158,27 @@ impl NightlyFailure {
     /// bugs need one, because only they can share a scenario and a fingerprint.
     pub(super) fn distinguishing_seed(&self) -> Option<String> {
         self.bug.is_some().then(|| self.seed.clone())
+    }
+
+    /// Returns the fingerprints of all runs, that of the example first.
+    pub(super) fn fingerprints(&self) -> impl Iterator<Item = &String> {
+        [&self.fingerprint]
+            .into_iter()
+            .chain(&self.other_fingerprints)
+    }
+
+    /// Returns whether `name` is an id of these runs, or covers one of their fingerprints.
+    pub(super) fn is_named(&self, name: &str) -> bool {
+        self.ids.contains(name) || self.fingerprints().any(|own| covers(name, own))
+    }
+
+    /// Returns whether these runs were not tested, and show themselves as `bug` does.
+    pub(super) fn looks_like(&self, bug: &BugKey) -> bool {
+        let untested = BugKey {
+            manifestation: bug.manifestation.clone(),
+            signature: None,
+        };
+        self.bug.is_none() && self.ids.contains(&untested.id())
     }
 
     /// Takes account of the severity of a further run.

@@ -99,9 +99,9 @@ pub fn mark_line(entry: &KnownFailure, fingerprint: &str) -> String {
 pub struct Marking {
     /// The fingerprint that was given, or else that of the bug's latest occurrence.
     pub fingerprint: String,
-    /// One entry for each tested bug, or else a single one without a cause.
+    /// One entry for each tested bug, and one without a cause for the failures that have none.
     pub entries: Vec<KnownFailure>,
-    /// The entries for the findings that followed those failures in the same runs.
+    /// The entries for the other findings in the same runs, which the report did not list on their own.
     pub consequences: Vec<KnownFailure>,
     /// The number of runs of the latest sweep that look the same, but that `entries` do not cover,
     /// because their cause was not tested.
@@ -126,14 +126,17 @@ fn may_be_former(name: &str) -> bool {
 /// that look the same, so that a rate is never too low.
 fn candidates<'n>(entry: &KnownFailure, all: &[Occurrence<'n>]) -> Vec<Occurrence<'n>> {
     let own = all.iter().filter(|it| it.found.bug == entry.bug);
-    let fingerprints = own.map(|it| &it.found.fingerprint).collect_set();
+    let fingerprints = own.flat_map(|it| it.found.fingerprints()).collect_set();
     let fits = |it: &&Occurrence<'_>| {
         let has_bug = match (&entry.bug, &it.found.bug) {
             (None, _) => true,
             (Some(bug), Some(other)) => bug == other,
-            (Some(_), None) => fingerprints.contains(&it.found.fingerprint),
+            (Some(bug), None) => {
+                fingerprints.contains(&it.found.fingerprint) || it.found.looks_like(bug)
+            }
         };
-        has_bug && entry.names(&it.found.scenario, &it.found.fingerprint)
+        let is_allowed = |fingerprint: &String| entry.names(&it.found.scenario, fingerprint);
+        has_bug && it.found.fingerprints().any(is_allowed)
     };
     all.iter().filter(fits).copied().collect()
 }
@@ -180,28 +183,64 @@ fn with_rates(
     entry
 }
 
+/// Returns the occurrences that reports have listed under the bug of `entry`: its own, and the untested
+/// ones of its latest nightly run.
+fn listed_under<'n>(entry: &KnownFailure, all: &[Occurrence<'n>]) -> Vec<Occurrence<'n>> {
+    let mut listed = candidates(entry, all);
+    let latest = listed.iter().rfind(|it| it.is_tested()).map(|it| it.night);
+    listed.retain(|it| it.is_tested() || (Some(it.night) == latest && !it.found.is_distinct));
+    listed
+}
+
 /// Returns the entry for `bug`, which is among the occurrences `all`. Where other bugs can have its
-/// identity, the entry covers no more than those have shown.
-fn entry_for(bug: BugKey, template: &KnownFailure, all: &[&Occurrence<'_>]) -> KnownFailure {
-    let mut entry = template.clone();
-    let own = || {
-        all.iter()
-            .filter(|occurrence| occurrence.found.bug.as_ref() == Some(&bug))
-    };
+/// identity, the entry covers the runs that are listed under it, and no more than those have shown.
+fn entry_for(bug: BugKey, template: &KnownFailure, all: &[Occurrence<'_>]) -> KnownFailure {
     // Every program of `squall test` has a check with the same name.
     let is_shared = bug.has_no_place() || bug.manifestation.starts_with(FAILED_CHECK);
+    let may_include_worse = bug.may_include_worse();
+    let mut entry = template.clone();
+    entry.bug = Some(bug);
+    let listed = listed_under(&entry, all);
     if is_shared && entry.scenarios.is_empty() {
-        let scenarios = own().map(|occurrence| occurrence.found.scenario.clone());
-        entry.scenarios = Vec::from_iter(scenarios.collect_set());
+        entry.scenarios = scenarios_of(&listed);
     }
-    if bug.may_include_worse() {
+    if may_include_worse {
         // An earlier night may have had a worse bug, which has been fixed since.
-        let latest = own().max_by_key(|occurrence| (occurrence.night, occurrence.found.severity));
-        let severity = latest.and_then(|occurrence| occurrence.found.severity);
+        let latest = listed.iter().max_by_key(|it| (it.night, it.found.severity));
+        let severity = latest.and_then(|it| it.found.severity);
         entry.severity = severity.or(Some(Severity::StaleRead));
     }
-    entry.bug = Some(bug);
     entry
+}
+
+fn scenarios_of(all: &[Occurrence<'_>]) -> Vec<String> {
+    Vec::from_iter(all.iter().map(|it| it.found.scenario.clone()).collect_set())
+}
+
+/// Returns an entry without a cause for the untested ones of `failures`, unless they are all listed
+/// under a bug of their nightly run, which has the occurrences `night`.
+fn entry_for_untested(
+    failures: &[Occurrence<'_>],
+    night: &[Occurrence<'_>],
+    template: &KnownFailure,
+) -> Option<KnownFailure> {
+    let may_repeat = |it: &Occurrence<'_>| {
+        let is_alike = |other: &Occurrence<'_>| {
+            let mut fingerprints = other.found.fingerprints();
+            other.found.bug.as_ref().is_some_and(|bug| {
+                it.found.looks_like(bug) || fingerprints.any(|own| *own == it.found.fingerprint)
+            })
+        };
+        !it.found.is_distinct && night.iter().any(is_alike)
+    };
+    let mut own = failures.to_vec();
+    own.retain(|it| !it.is_tested() && it.found.issue.is_none() && !may_repeat(it));
+    let fingerprints = own.iter().map(|it| it.found.fingerprint.clone());
+    (!own.is_empty()).then(|| KnownFailure {
+        fingerprints: Vec::from_iter(fingerprints.collect_set()),
+        scenarios: scenarios_of(&own),
+        ..template.clone()
+    })
 }
 
 /// Returns an entry that covers the findings in `followers`, given as (scenario, fingerprint), in runs
@@ -230,8 +269,8 @@ fn consequence_entry<'a>(
 }
 
 impl NightlyHistory {
-    /// Returns an entry for the undecided checks and the violations that have followed those of `cause`
-    /// in the same runs, if there were any besides crashes. It covers only those kinds of violation, and only
+    /// Returns an entry for the undecided checks and the violations that the runs of `cause` also had,
+    /// and that reports did not list on their own. It covers only those fingerprints, and only
     /// together with `cause`. Unless that is a tested bug, it is also limited to those scenarios.
     pub fn consequences_of(&self, cause: &KnownFailure) -> Option<KnownFailure> {
         if cause.bug.is_none() {
@@ -241,11 +280,10 @@ impl NightlyHistory {
             return consequence_entry(cause, cause.fingerprints.clone(), followers);
         }
         let nights = self.sorted().0;
-        let mut own = candidates(cause, &self.occurrences(&nights));
-        own.retain(Occurrence::is_tested);
+        let own = listed_under(cause, &self.occurrences(&nights));
         let with = own
             .iter()
-            .map(|it| it.found.fingerprint.clone())
+            .flat_map(|it| it.found.fingerprints().cloned())
             .collect_set();
         let followers = own
             .iter()
@@ -258,6 +296,9 @@ impl NightlyHistory {
     /// Returns the entries for the failure whose bug id or fingerprint is `name`, or `None` if it has
     /// not occurred. They have the other keys of `template`, and a cause unless `is_wide` is true or
     /// the latest runs were not tested.
+    ///
+    /// They cover every run that the latest report has listed under that name, and the other findings
+    /// of those runs that have no entry of their own.
     pub fn marking(
         &self,
         name: &str,
@@ -267,20 +308,21 @@ impl NightlyHistory {
     ) -> Option<Marking> {
         let (nights, marks) = self.sorted();
         let all = self.occurrences(&nights);
-        let named = Vec::from_iter(all.iter().filter(|it| {
-            (template.scenarios.is_empty() || template.scenarios.contains(&it.found.scenario))
-                && (it.found.ids.contains(name) || covers(name, &it.found.fingerprint))
-        }));
+        let is_allowed = |it: &&Occurrence<'_>| {
+            template.scenarios.is_empty() || template.scenarios.contains(&it.found.scenario)
+        };
+        let allowed = || all.iter().filter(is_allowed);
+        let named = Vec::from_iter(allowed().filter(|it| it.found.is_named(name)));
         let newest = named.last()?;
         let last = newest.night;
         let latest = || named.iter().filter(|it| it.night == last);
         let mut entries = vec![];
         if is_wide || !latest().any(|it| it.is_tested()) {
-            let fingerprints = named.iter().map(|it| {
+            let fingerprints = named.iter().flat_map(|it| {
                 if it.found.ids.contains(name) {
-                    it.found.fingerprint.clone()
+                    it.found.fingerprints().cloned().collect()
                 } else {
-                    name.to_string()
+                    vec![name.to_string()]
                 }
             });
             entries.push(KnownFailure {
@@ -298,7 +340,16 @@ impl NightlyHistory {
             if bugs.is_empty() {
                 bugs.extend(latest().filter_map(bug));
             }
-            entries.extend(bugs.into_iter().map(|bug| entry_for(bug, template, &named)));
+            // A report shows the parts of a merged bug as one entry.
+            let night = Vec::from_iter(all.iter().filter(|it| it.night == last).copied());
+            let is_part = |it: &&Occurrence<'_>| {
+                it.found.is_named(name) || it.found.merged_into.iter().any(|it| bugs.contains(it))
+            };
+            let parts = Vec::from_iter(night.iter().filter(is_allowed).filter(is_part).copied());
+            let unknown = parts.iter().filter(|it| it.found.issue.is_none());
+            bugs.extend(unknown.filter_map(|it| it.found.bug.clone()));
+            entries.extend(bugs.into_iter().map(|bug| entry_for(bug, template, &all)));
+            entries.extend(entry_for_untested(&parts, &night, template));
         }
         for entry in &mut entries {
             let cause = entry.bug.iter().map(|bug| &bug.manifestation);

@@ -7,7 +7,7 @@ use super::{
 use crate::{
     KnownFailure, SelectedScenario, Sweep,
     bugs::{Bug, BugKey, CauseLine},
-    cause::{NO_PANIC, NOT_CAUGHT},
+    cause::NOT_CAUGHT,
     diagnosis::Origin,
     known::unexplained,
     recovery::leaderless,
@@ -16,6 +16,7 @@ use crate::{
 };
 use serde_json::json;
 use squall_collections::Collect;
+use squall_history::Subject;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The runs of one scenario with one tested bug, or the untested ones with one fingerprint.
@@ -41,7 +42,7 @@ impl<'s> Groups<'s> {
     ) -> &mut Group<'s> {
         let name = if bug.is_some() { "" } else { fingerprint };
         let key = (run.result.scenario.as_str(), name, bug.clone());
-        self.0.entry(key).or_insert_with(|| {
+        let group = self.0.entry(key).or_insert_with(|| {
             let tested =
                 (run.result.findings.iter()).find(|it| it.identities().any(|it| Some(it) == bug));
             let lines = tested
@@ -73,7 +74,12 @@ impl<'s> Groups<'s> {
                 found,
                 entry,
             }
-        })
+        });
+        if group.found.fingerprint != fingerprint {
+            let others = &mut group.found.other_fingerprints;
+            others.insert(fingerprint.to_string());
+        }
+        group
     }
 
     fn of(sweep: &'s Sweep) -> Vec<Group<'s>> {
@@ -123,13 +129,7 @@ impl<'s> Groups<'s> {
                 group.found.merged_into = Some(whole.key.clone());
             }
             group.found.count += 1;
-            // The symptom of a repeat alone must not widen an entry: stale final reads look like a loss.
-            let mut causes = result.findings.iter().flat_map(|finding| &finding.cause);
-            if !causes
-                .any(|cause| cause.extent == crate::Extent::Repeat && cause.severity.is_none())
-            {
-                group.found.note_severity(result.severity());
-            }
+            group.found.note_severity(result.severity());
             group.found.masked += u64::from(result.is_masked());
             group.found.ids.insert(id);
             let former = result.findings.first().and_then(RunFinding::former_bug);
@@ -143,10 +143,8 @@ impl<'s> Groups<'s> {
                 .found
                 .ids
                 .extend(renamed.map(|former| former.bug().id()));
-            if group.found.bug.is_some() {
-                let rest = consequences(result, unexplained(result));
-                group.found.consequences.extend(rest);
-            }
+            let rest = consequences(result, beyond_cause(result));
+            group.found.consequences.extend(rest);
         }
     }
 
@@ -233,24 +231,39 @@ fn first_violations(result: &RunResult) -> impl Iterator<Item = &RunFinding> {
         .filter(move |it| seen.insert(&it.checker))
 }
 
-/// Names those of `findings` that may be consequences of the run's main finding: the checks that
-/// could not decide, and as `CHECKER/KIND` the violations that are not earlier, independent or crashes.
+/// Returns the findings of a run that an entry with the cause of its main violation would not cover.
+fn beyond_cause(result: &RunResult) -> Vec<RunFinding> {
+    let mut rest = unexplained(result);
+    // The next sweep tests the cause, which can then explain these.
+    if let Some(main) = result.findings.first()
+        && main.bug().signature.is_none()
+    {
+        rest.retain(|other| {
+            other.manifestation() != main.manifestation() && !other.may_follow(main)
+        });
+    }
+    rest
+}
+
+/// Returns the fingerprint of a violation, or its leading parts if the rest varies between the runs
+/// of one bug.
+fn name_of(violation: &RunFinding) -> String {
+    if matches!(violation.subject, Some(Subject::State(_))) {
+        violation.violation()
+    } else {
+        violation.fingerprint.clone()
+    }
+}
+
+/// Names those of `findings` that have no entry of their own in a report. Nobody can mark them, so
+/// marking the run's main finding must.
 fn consequences(result: &RunResult, findings: Vec<RunFinding>) -> impl Iterator<Item = String> {
-    let main = result.filed_violation();
-    let mut first = result.violations().filter(|it| !it.is_later);
-    let start = main.and_then(|(checker, _)| first.find(|it| it.checker == checker)?.at_s);
-    let independent = result.independent_violations();
+    let main = result.filed_violation().and(result.findings.first());
+    let listed = main.into_iter().chain(result.independent_violations());
+    let listed = listed.map(name_of).collect_set();
     findings.into_iter().filter_map(move |it| match it.class {
-        FindingClass::Violation
-            if independent
-                .iter()
-                .any(|own| own.violation() == it.violation()) =>
-        {
-            None
-        }
         FindingClass::Violation => {
-            let follows = start.is_some() && it.at_s >= start && it.checker != NO_PANIC;
-            (follows && main != Some((&it.checker, &it.kind))).then(|| it.violation())
+            Some(name_of(&it)).filter(|name| main.is_some() && !listed.contains(name))
         }
         FindingClass::Undecided | FindingClass::EmptyRun | FindingClass::EarlyFaults => {
             (it.fingerprint != result.group()).then_some(it.fingerprint)

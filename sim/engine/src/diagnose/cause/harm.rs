@@ -1,11 +1,16 @@
 //! Tests how much harm a violation does, and so how much a known failure may cover.
 
 use super::{
-    bench::Bench,
+    allowance::FINISH_S,
+    bench::{Bench, Notes},
     jobs::Question,
     signature::{class_of, without},
 };
-use crate::lab::{change::Change, experiment::Experiment, series::Halt};
+use crate::{
+    Error,
+    lab::{change::Change, executor::Executor, experiment::Experiment, series::Halt, work::Cost},
+    violation::Target,
+};
 use squall_collections::Collect;
 use squall_history::SimTime;
 use squall_judge::SymptomKind;
@@ -20,19 +25,55 @@ const NOT_SERVED: &str = "not-served";
 /// The time by which a rerun's load outlasts a fault or a read, whose times are rounded.
 const MARGIN: Duration = Duration::from_millis(1);
 
-/// Adds the severity to the `cause` of `finding`, if that is a missed write without a place. The final
-/// reads of a rerun decide. They come later, and no client overwrites what was missed.
+/// The course of the reruns that test a severity.
+pub(super) struct SeverityTest {
+    /// False if a rerun was not made, or had no result.
+    pub(super) is_finished: bool,
+    pub(super) cost: Cost,
+    pub(super) outcome: Result<(), Error>,
+}
+
+/// Adds the severity to the `cause` of `finding` in `result`, if that is a missed write without a place.
+///
+/// The entry of a known failure gets the worst severity of one sweep, and the next sweep compares each
+/// run with it. The result therefore depends neither on the budget nor on the known failures.
 pub(super) fn test_severity(
+    executor: &Executor<'_>,
+    notes: &mut Notes,
+    plan: &Plan,
+    (result, finding): (&RunResult, &RunFinding),
+    cause: &mut Cause,
+) -> SeverityTest {
+    let target = Target::of_finding(finding);
+    let may_run = |own: Cost| own.is_within(FINISH_S);
+    let mut bench = Bench::new(executor, &target, &may_run, notes);
+    // Stale final reads look like a loss, even if the violation itself is only a stale read.
+    let apparent_loss = result
+        .violations()
+        .find(|other| other.severity() > Some(Severity::StaleRead));
+    let is_stale = symptom_of(finding) == Some(SymptomKind::StaleRead);
+    let doubtful = apparent_loss.filter(|_| is_stale).unwrap_or(finding);
+    let is_finished = !cause.signature.place.iter().any(Place::is_by_faults)
+        || rerun_for_severity(&mut bench, plan, doubtful, cause).is_ok();
+    SeverityTest {
+        is_finished,
+        cost: bench.used(),
+        outcome: bench.finish(),
+    }
+}
+
+fn symptom_of(finding: &RunFinding) -> Option<SymptomKind> {
+    finding.symptom.as_ref().map(|symptom| symptom.kind)
+}
+
+/// Lets the final reads of a rerun decide. They come later, and no client overwrites what was missed.
+fn rerun_for_severity(
     bench: &mut Bench<'_>,
     plan: &Plan,
     finding: &RunFinding,
     cause: &mut Cause,
 ) -> Result<(), Halt> {
-    if !cause.signature.place.iter().any(Place::is_by_faults) {
-        return Ok(());
-    }
-    let symptom = finding.symptom.as_ref().map(|symptom| symptom.kind);
-    let ends = match (symptom, finding.at_s) {
+    let ends = match (symptom_of(finding), finding.at_s) {
         (Some(SymptomKind::StaleOrLost), Some(at_s)) => {
             // Other clients may overwrite the key between the last fault and the read.
             let read = SimTime((at_s * 1e9) as u64);

@@ -69,6 +69,7 @@ pub(crate) struct CauseProgress {
     pub(crate) bill: Bill,
     repeats: Notes,
     reduction: Notes,
+    severity: Notes,
 }
 
 impl CauseProgress {
@@ -504,36 +505,39 @@ impl Ledger {
             bench.skip_overtime(plan, listed.is_empty() && finding.at_s < Some(recovery_s));
             let at = finding.at_s.filter(|_| listed.is_empty());
             let shorter = at.and_then(|at_s| ending_after(plan, SimTime((at_s * 1e9) as u64)));
-            let plan = shorter.as_ref().unwrap_or(plan);
+            let tested = shorter.as_ref().unwrap_or(plan);
             let earlier_runs = bench.notes.runs;
             let mut all = listed.iter().chain(&found);
             let matched =
-                all.find(|signature| has_signature(&mut bench, plan, signature).unwrap_or(false));
-            let matched = matched.map(repeat_of).and_then(|mut cause| {
-                if !listed.is_empty() {
-                    harm::test_severity(&mut bench, plan, finding, &mut cause).ok()?;
-                }
-                Some(cause)
-            });
+                all.find(|signature| has_signature(&mut bench, tested, signature).unwrap_or(false));
             assert!(
                 progress.stage.is_some() || !listed.is_empty() || bench.notes.runs == earlier_runs,
                 "without a stage, experiments only test whether a failure is known"
             );
+            let mut cost = bench.used();
+            let mut severity_outcome = Ok(());
+            let matched = matched.map(repeat_of).and_then(|mut cause| {
+                let notes = &mut progress.severity;
+                let test =
+                    harm::test_severity(executor, notes, plan, (result, finding), &mut cause);
+                cost += test.cost;
+                severity_outcome = test.outcome;
+                test.is_finished.then_some(cause)
+            });
             if !listed.is_empty() {
-                progress
-                    .bill
-                    .account
-                    .charge(Purpose::Confirmations, bench.used());
+                progress.bill.account.charge(Purpose::Confirmations, cost);
             } else if !found.is_empty() {
-                progress.bill.charge_cause(&manifestation, bench.used());
-                progress.bill.repeats += bench.used();
+                progress.bill.charge_cause(&manifestation, cost);
+                progress.bill.repeats += cost;
             }
             let Some(mut cause) = matched else {
                 progress.is_paused = bench.is_paused && listed.is_empty();
                 progress.is_new |= !progress.is_paused;
-                return bench.finish().map(|()| !progress.is_paused);
+                let outcome = bench.finish().and(severity_outcome);
+                return outcome.map(|()| !progress.is_paused);
             };
             bench.charge(&mut cause);
+            cause.runs += progress.severity.runs;
             let outcome = bench.finish();
             let replaced = result.findings[index].cause.replace(cause.into());
             assert!(
@@ -541,6 +545,7 @@ impl Ledger {
                 "each round gives another finding its cause"
             );
             progress.repeats = Notes::default();
+            progress.severity = Notes::default();
             outcome?;
             test_consequences(executor, known, plan, &mut progress.bill, result)?;
         }
@@ -579,6 +584,7 @@ impl Ledger {
         let found = inquire(&mut bench, plan, self.ration(), is_new);
         progress.is_paused = bench.is_paused;
         let is_lost = found.is_none() && !progress.is_paused;
+        let mut severity_outcome = Ok(());
         if let Some(mut found) = found {
             let is_complete = found.cause.extent == Extent::Complete;
             let is_final = is_complete && !(progress.is_paused && stage == Some(Stage::Searching));
@@ -593,16 +599,22 @@ impl Ledger {
                 let dir = Path::new(dir).join(found.cause.dir(&finding.label));
                 bench.conclude(&mut found, Some(&dir));
             }
+            let notes = &mut progress.severity;
+            let test =
+                harm::test_severity(executor, notes, plan, (result, finding), &mut found.cause);
+            progress
+                .bill
+                .charge_cause(finding.manifestation(), test.cost);
+            severity_outcome = test.outcome;
             // A known failure covers no run without a cause, and so none with an untested severity.
-            let tested = harm::test_severity(&mut bench, plan, finding, &mut found.cause);
-            if tested.is_ok() || !may_be_known {
+            if test.is_finished || !may_be_known {
                 result.findings[index].cause = Some(found.cause.into());
             }
         }
         progress
             .bill
             .charge_cause(finding.manifestation(), bench.used());
-        bench.finish()?;
+        bench.finish().and(severity_outcome)?;
         if is_lost && !executor.is_cancelled() {
             Err(Error::NonDeterminism(
                 "a rerun of the plan did not fail in the same way".to_string(),

@@ -69,13 +69,22 @@ pub(crate) struct StoredSweep {
 /// Reads the manifest and all records of the sweep in `dir`. The marks in `histories` are added to
 /// its known failures.
 pub(crate) fn read_sweep(dir: &Path, histories: Vec<PathBuf>) -> Result<StoredSweep, Error> {
+    read_sweep_with(dir, &KnownSources::default(), histories)
+}
+
+/// Like [`read_sweep`], with the known failures of `sources` unless those are the default.
+pub(crate) fn read_sweep_with(
+    dir: &Path,
+    sources: &KnownSources,
+    histories: Vec<PathBuf>,
+) -> Result<StoredSweep, Error> {
     let mut manifest = Manifest::read(dir)?;
     let files = record_files(dir)?;
     let is_legacy = manifest.scenarios.is_empty();
     if is_legacy {
         manifest.scenarios = stored::infer_scenarios(&manifest.files, manifest.seeds, &files)?;
     }
-    let sources = KnownSources::default().or_recorded(&manifest.known_failures);
+    let sources = sources.or_recorded(&manifest.known_failures);
     let mut sweep = Sweep::with_known_failures(sources.load(histories)?);
     for path in files {
         for line in lines(&fs::read(&path).map_err(Error::io(&path))?) {

@@ -9,7 +9,7 @@ use crate::{
     clock::unix_ms,
     guard::known::{self, KnownSources},
     project,
-    search::sweep::{outcome::load_summaries, records::read_sweep},
+    search::sweep::{outcome::load_summaries, records::read_sweep_with},
 };
 use squall_report::{KnownFailure, Marking, NightlyHistory, NightlyRun, escape_line, mark_line};
 use std::path::Path;
@@ -22,7 +22,7 @@ pub struct MarkRequest<'a> {
     pub template: KnownFailure,
     /// If true, the entry has no cause.
     pub is_wide: bool,
-    /// If true, the findings that followed the failure get an entry too.
+    /// If true, the other findings of its runs that the report did not list get an entry too.
     pub with_consequences: bool,
     /// The list of known failures.
     pub list: &'a Path,
@@ -45,12 +45,33 @@ pub fn mark_failure(
     if has_history {
         read_into(&mut history, path, on_warning)?;
     }
-    add_in_memory(&mut history, &request.reports.join("latest"), path);
     // The list may be damaged, which appending to it reports.
     let histories = Vec::from_iter(request.nights.map(Path::to_path_buf));
-    history.apply(&KnownSources::default().load(histories).unwrap_or_default());
+    let known = KnownSources::default().load(histories).unwrap_or_default();
+    let with_latest_sweep = |sources: &KnownSources| {
+        let mut all = history.clone();
+        add_in_memory(&mut all, &request.reports.join("latest"), sources, path);
+        all.apply(&known);
+        all
+    };
     let name = request.name;
-    let mut marking = match history.marking(name, &request.template, request.is_wide, unix_ms()) {
+    let find =
+        |all: &NightlyHistory| all.marking(name, &request.template, request.is_wide, unix_ms());
+    let has_cause = |marking: &Marking| marking.entries.iter().any(|entry| entry.bug().is_some());
+    let current = with_latest_sweep(&KnownSources::default());
+    let mut found = find(&current);
+    // The entries for another bug of that sweep may have refiled the runs of this one.
+    if !known.is_empty() && !found.as_ref().is_some_and(has_cause) {
+        let none = KnownSources {
+            disabled: true,
+            ..KnownSources::default()
+        };
+        let reported = find(&with_latest_sweep(&none));
+        if found.is_none() || reported.as_ref().is_some_and(has_cause) {
+            found = reported;
+        }
+    }
+    let mut marking = match found {
         Some(marking) => marking,
         None if is_bug_id(name) => {
             return Err(Error::Usage(format!(
@@ -61,7 +82,7 @@ pub fn mark_failure(
             )));
         }
         None => {
-            match check_finding(&history, path, name) {
+            match check_finding(&current, path, name) {
                 Err(error) if request.nights.is_some() => return Err(error.into()),
                 Err(error) if has_history => on_warning(NightWarning::NotInHistory(error)),
                 Ok(()) | Err(_) => {}
@@ -88,8 +109,9 @@ pub fn mark_failure(
 }
 
 /// Adds the sweep in `dir` to `history`, which is from `path`, if it is readable and not yet there.
-fn add_in_memory(history: &mut NightlyHistory, dir: &Path, path: &Path) {
-    let Ok(mut sweep) = read_sweep(dir, vec![path.to_path_buf()]).map(|stored| stored.sweep) else {
+fn add_in_memory(history: &mut NightlyHistory, dir: &Path, sources: &KnownSources, path: &Path) {
+    let stored = read_sweep_with(dir, sources, vec![path.to_path_buf()]);
+    let Ok(mut sweep) = stored.map(|stored| stored.sweep) else {
         return;
     };
     load_summaries(&mut sweep, &|_| {});

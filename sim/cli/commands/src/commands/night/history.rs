@@ -49,7 +49,8 @@ pub(super) struct MarkKnownArgs {
     /// Cover only violations whose reason contains this text; can be repeated
     #[arg(long, value_name = "TEXT")]
     witness: Vec<String>,
-    /// Add no entry for the violations and undecided checks that follow this failure in the same runs
+    /// Add no entry for the violations and undecided checks that come with this failure in the same
+    /// runs
     #[arg(long)]
     only: bool,
     /// Cover every failure with the fingerprint, whatever its cause
@@ -231,11 +232,11 @@ fn remarks(marking: &Marking, args: &MarkKnownArgs) -> Vec<String> {
     let mut lines = Vec::from_iter(marking.entries.iter().filter_map(|entry| match entry.bug() {
         Some(bug) => Some(format!("note: marked the bug {}{}", describe(bug), limits(entry))),
         None if args.any_cause || !args.witness.is_empty() => None,
-        None => Some(
-            "warning: no tested cause is recorded for this failure, so the entry also covers any new \
-             bug with its fingerprint"
-                .to_string(),
-        ),
+        None => Some(format!(
+            "warning: no tested cause is recorded for {}, so the entry also covers any new bug with \
+             that fingerprint",
+            entry.fingerprints.join(", ")
+        )),
     }));
     if let untested @ 1.. = marking.untested {
         lines.push(format!(
@@ -245,7 +246,7 @@ fn remarks(marking: &Marking, args: &MarkKnownArgs) -> Vec<String> {
     }
     lines.extend(marking.consequences.iter().map(|entry| {
         format!(
-            "note: added a second entry for {}, which followed this failure in the same runs. \
+            "note: added a second entry for {}, which came with this failure in the same runs. \
              Delete it if that is a separate bug",
             entry.fingerprints.join(", ")
         )
