@@ -89,8 +89,10 @@ pub(super) fn is_written_since(file: &Path, start: SystemTime) -> bool {
         let dir_time = path
             .parent()
             .and_then(|dir| dir.metadata().ok()?.modified().ok());
-        let is_renamed =
-            found.nlink() == 1 && dir_time.is_some_and(|time| time + RENAME_TIME_MAX >= changed);
+        let is_renamed = found.nlink() == 1
+            && dir_time.is_some_and(|time| {
+                time + RENAME_TIME_MAX >= changed && time <= changed + RENAME_TIME_MAX
+            });
         let times = [found.modified(), found.created()];
         is_renamed || times.into_iter().flatten().any(is_recent)
     };
@@ -114,6 +116,7 @@ mod tests {
             ("ln dir/file dir/copy", false),
             ("ln dir/file copy; rm copy", false),
             ("chmod +x dir/file", false),
+            ("chmod +x dir/file; sleep 0.05; touch dir/other", false),
             ("echo b >dir/file", true),
             ("mv dir/old dir/file", true),
             ("rm dir/file; cp -p dir/old dir/file", true),
