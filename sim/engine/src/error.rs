@@ -205,7 +205,7 @@ pub enum Error {
     /// A command of the load gets only errors, even without faults. The text has its output.
     #[error("{0}")]
     TestsFail(String),
-    /// A program is older than one of its sources, so its result would be about old code.
+    /// A source of a program has changed since its build, so its result would be about old code.
     #[error("{0}")]
     StaleProgram(String),
     /// The arguments are invalid in a way that no other variant describes.

@@ -77,6 +77,12 @@ fn remove(dir: &Path) -> io::Result<()> {
     }
 }
 
+/// Returns the directory in which the user's programs keep their caches.
+pub fn user_cache() -> Option<PathBuf> {
+    let absolute = |name| Some(PathBuf::from(env::var_os(name)?)).filter(|it| it.is_absolute());
+    absolute("XDG_CACHE_HOME").or_else(|| Some(absolute("HOME")?.join(".cache")))
+}
+
 impl Cache {
     pub(crate) fn within(parent: &Path) -> io::Result<Cache> {
         let dir = parent.join(DIRECTORY);
@@ -89,9 +95,7 @@ impl Cache {
         if let Some(chosen) = env::var_os("SQUALL_IMAGE_CACHE").filter(|it| !it.is_empty()) {
             return Cache::within(chosen.as_ref());
         }
-        let absolute = |name| Some(PathBuf::from(env::var_os(name)?)).filter(|it| it.is_absolute());
-        let home = absolute("XDG_CACHE_HOME").or_else(|| Some(absolute("HOME")?.join(".cache")));
-        let cache = home.and_then(|it| Cache::within(&it.join("squall")).ok());
+        let cache = user_cache().and_then(|it| Cache::within(&it.join("squall")).ok());
         cache
             .filter(|it| it.lock_file().is_ok())
             .map_or_else(|| Cache::within(&temporary_dir()?), Ok)

@@ -21,6 +21,7 @@ mod tools;
 mod tree;
 mod unpack;
 
+pub use cache::user_cache;
 pub use config::{Config, Health};
 pub use image::{HostAccess, Image, describe_cached_path, path_in_node, split_cached_path};
 pub use index::Node;

@@ -32,6 +32,9 @@ const DEFAULT_LIBRARY_DIRS: [&str; 7] = [
 /// twice within one tick of the file system's clock.
 const REMEMBERED_SIZE: u64 = 64 << 10;
 
+/// The source files of a program, each with the MD5 hash of its contents if the compiler recorded that.
+pub type SourceList = BTreeMap<PathBuf, Option<[u8; 16]>>;
+
 /// Returns what the behavior of `program` depends on, apart from its arguments, its environment
 /// variables and its data. The program is not executed.
 ///
@@ -57,6 +60,24 @@ const REMEMBERED_SIZE: u64 = 64 << 10;
 /// # Ok::<(), std::io::Error>(())
 /// ```
 pub fn fingerprint(program: &Program) -> BTreeMap<String, String> {
+    describe_parts(program, &mut hash)
+}
+
+/// Returns the host's files whose hashes are in the [`fingerprint`] of `program`.
+pub fn loaded_files(program: &Program) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    describe_parts(program, &mut |file| {
+        files.push(file.to_path_buf());
+        String::new()
+    });
+    files
+}
+
+/// Like [`fingerprint`], but describes each file with `hash`.
+fn describe_parts(
+    program: &Program,
+    hash: &mut dyn FnMut(&Path) -> String,
+) -> BTreeMap<String, String> {
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease");
     let kernel = kernel.as_deref().map_or(std::env::consts::OS, str::trim);
     let level = format!("x86-64-v{}", program.cpu_level);

@@ -84,7 +84,7 @@ mod unavailable;
 pub use blame::blame_sender;
 pub use command::CommandRunner;
 pub use container::{Container, HostedVolume, User, VolumeKind, VolumeMount};
-pub use fingerprint::{file_hashes, fingerprint};
+pub use fingerprint::{SourceList, file_hashes, fingerprint, loaded_files};
 pub use host::{
     containers::{describe_file, locate_image, open_image},
     withheld::{restored_secrets, set_restored_secrets, withheld_files, withhold},
@@ -97,7 +97,7 @@ pub use linux::prepare_stalls;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub use linux::{
     Forked, RunningClone, Snapshot, can_snapshot, check_requirements, cpu_profile, exit_clone,
-    flush_mappings, has_leak_sanitizer, run, run_counting, run_with,
+    flush_mappings, has_leak_sanitizer, recorded_sources, run, run_counting, run_with,
 };
 pub use platform::check_platform;
 pub use program::{
@@ -113,5 +113,5 @@ pub use unavailable::prepare_stalls;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 pub use unavailable::{
     Forked, RunningClone, Snapshot, can_snapshot, check_requirements, cpu_profile, exit_clone,
-    flush_mappings, has_leak_sanitizer, run, run_counting, run_with,
+    flush_mappings, has_leak_sanitizer, recorded_sources, run, run_counting, run_with,
 };

@@ -19,6 +19,11 @@ pub fn has_leak_sanitizer(_executable: &std::fs::File) -> bool {
     false
 }
 
+/// Returns no sources, because no program runs on this platform.
+pub fn recorded_sources(_path: &std::path::Path) -> crate::SourceList {
+    crate::SourceList::new()
+}
+
 /// Aborts the run as unsupported, because this platform cannot run programs.
 pub async fn run(
     _program: Program,

@@ -290,21 +290,21 @@ impl SystemOptions {
         squall_binary::stale_program(&file, &self.overrides().ok()?)
     }
 
-    /// Describes a program that is older than one of its sources, if there is one.
+    /// Describes a program whose sources have changed since it was built, if there is one. If that is only
+    /// possible, it prints a warning instead.
     pub(crate) fn stale_program(&self) -> Option<String> {
-        self.find_stale().as_ref().map(ToString::to_string)
+        let stale = self.find_stale()?;
+        if stale.is_certain {
+            return Some(stale.to_string());
+        }
+        warn_once(Some(stale.to_string()));
+        None
     }
 
-    /// Fails if a program that the system refers to is older than one of its sources, and warns about
-    /// any other program of the project that is.
+    /// Fails if the sources of one of the system's programs have changed since it was built.
     pub(crate) fn require_current_programs(&self) -> Result<(), Error> {
-        match self.find_stale() {
-            Some(stale) if stale.is_referenced => {
-                return Err(Error::StaleProgram(stale.to_string()));
-            }
-            other => warn_once(other.as_ref().map(ToString::to_string)),
-        }
-        Ok(())
+        self.stale_program()
+            .map_or(Ok(()), |problem| Err(Error::StaleProgram(problem)))
     }
 
     /// Warns if the system file is stale.
@@ -346,7 +346,7 @@ impl SystemOptions {
         };
         let file = SystemFile::load(path).map_err(convert)?;
         let needs = HostNeeds::of(&file, &self.overrides()?);
-        extras.secrets = squall_input::secrets::Secrets::of_values(file.secrets());
+        extras.secrets = file.secrets().clone();
         extras.programs.extend(needs.programs);
         extras.images.extend(needs.images);
         extras.image_commands.extend(needs.image_commands);

@@ -1,4 +1,4 @@
-//! A test binary that `squall test` has built runs only while its sources are unchanged.
+//! A program gets no verdict if its sources are known to have changed since it was built.
 
 use super::{Edit, Project, edit};
 use crate::support::binary;
@@ -78,10 +78,8 @@ fn a_go_test_is_stale_after_an_edit_to_anything_that_it_was_built_from() {
     expect_stale_after(&project, &failure, &edits);
     expect_no_verdict_on_old_binary(&project, (test, &failure), "inner/value.go");
 
-    // Earlier releases stored no list of sources.
+    // Earlier releases stored no list of sources, so the binary is tested as it is.
     project.shell("rm reports/tests/*/squall-build.json");
-    project.expect(&format!("verify {failure}"), 2, "inner/value.go");
-    project.shell("touch reports/tests/*/*.test");
     project.expect(&format!("replay {failure}"), 0, "VALID");
 }
 
@@ -202,26 +200,26 @@ fn a_nextest_binary_is_stale_after_an_edit() {
 
 #[test]
 fn a_program_that_the_user_builds_gets_no_verdict_until_it_is_rebuilt() {
-    const WARNING: &str = "warning: check.c is newer than check,";
+    const WARNING: &str = "warning: check.c has changed since check was built,";
     let project = Project::new(&[("check.c", "int main(void) { return 1; }")]);
-    project.shell("cc -o check check.c");
+    project.shell("cc -g -o check check.c");
     let test = "test --count 1 --cause-share 0% -- ./check";
     let verify = format!("verify {} --count 1", fail(&project, test));
     assert!(!project.expect(&verify, 1, "NOT FIXED").contains(WARNING));
     project.shell("sed -i s/1/0/ check.c");
     project.expect(&format!("{verify} --allow-stale"), 1, WARNING);
-    let reason = r#""reason":"check.c is newer than check,"#;
+    let reason = r#""reason":"check.c has changed since check was built,"#;
     project.expect(&format!("{verify} --json"), 4, reason);
-    project.expect(test, 4, "error: check.c is newer than check,");
-    project.shell("cc -o check check.c");
+    project.expect(test, 4, "error: check.c has changed since check was built,");
+    project.shell("cc -g -o check check.c");
     assert!(!project.run(test).1.contains(WARNING));
     // The program has the fix, but its source no longer does.
     project.shell("sed -i s/0/1/ check.c");
     project.expect(&verify, 4, "or pass --allow-stale");
 }
 
-/// Returns a project whose committed source is that of its correct `server`, which git ignores.
-fn built_checkout() -> Project {
+/// Returns a project with the sources of a correct `server`, which the script `build` compiles.
+fn built_with(build: &str) -> Project {
     let system = "format: 1\nname: app\nbinary: ./server\nargs: [none]\nports: { client: 8080 }\n\
         setup: []\nprotocol: http\nhttp: { register: { read: 'GET /{key}', write: 'PUT /{key}?{value}' } }\n";
     let scenario = "format: 1\nname: s\nduration: 1s\ncluster: { nodes: 1 }\n\
@@ -230,72 +228,153 @@ fn built_checkout() -> Project {
         ("system.yaml", system),
         ("scenarios/s.yaml", scenario),
         ("squall.toml", "format = 1\nsystem = \"system.yaml\"\n"),
-        (".gitignore", "server\nreports\n"),
+        ("limits.h", "#define LIMIT 1\n"),
+        ("log.c", "int log_level(void) { return 1; }\n"),
     ]);
     let source = crate::support::root().join("sim/cli/tests/known_failures/store.c");
-    project.shell(&format!(
-        "cp '{}' store.c; cc -o server store.c; touch -d 2020-02-01 server
-         {GIT} git init -q; git add .; GIT_COMMITTER_DATE=2020-01-01T00:00:00 git commit -qm first
-         touch -d 2020-01-01 store.c",
-        source.display()
-    ));
+    project.shell(&format!("cp '{}' store.c; {build}", source.display()));
     project
 }
 
-/// Gives git an author.
-const GIT: &str = "export GIT_AUTHOR_NAME=a GIT_COMMITTER_NAME=a EMAIL=a@example.org;";
+/// What `squall run` must do about a source.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Reaction {
+    Runs,
+    Warns,
+    Stops,
+}
 
-#[test]
-fn an_edited_source_stops_a_pass_but_a_checkout_does_not() {
-    const STALE: &str = "store.c is newer than server";
-    let project = built_checkout();
-    let expect_after = |script: &str, code: i32| {
-        project.shell(&format!("{GIT} {script}"));
-        let (found, all) = project.run("run");
-        assert_eq!(
-            (found, all.contains(STALE)),
-            (code, code == 4),
-            "{script}: {all}"
-        );
+use Reaction::{Runs, Stops, Warns};
+
+#[track_caller]
+fn expect_after(project: &Project, script: &str, expected: Reaction) {
+    // Otherwise, the edit may get the same modification time as the build.
+    project.shell(&format!("sleep 0.02; {script}"));
+    let (code, all) = project.run("run");
+    let found = match code {
+        0 if all.contains("server may lack an edit") => Warns,
+        0 => Runs,
+        4 if all.contains(" has changed since ") => Stops,
+        _ => panic!("{script}: {all}"),
     };
-    let clone = "cd ..; mv project old; git clone -q old project; cp -pn old/server project || :; rm -rf old; cd project";
-    expect_after("echo >>store.c", 4);
-    project.expect("sweep --junit reports/j.xml", 4, STALE);
-    assert!(
-        std::fs::read_to_string(project.at("reports/j.xml"))
-            .unwrap()
-            .contains(STALE)
-    );
-    // The program may have been built with the edit.
-    expect_after("git checkout -q store.c", 4);
-    expect_after(
-        "git checkout -qb edit; echo >>store.c; git commit -qam edit",
-        4,
-    );
-    expect_after("git checkout -q -", 0);
-    expect_after(clone, 0);
-    expect_after("touch -d 2019-01-01 server", 4);
-    expect_after("touch -d 2020-02-01 server", 0);
-    expect_after("echo >>store.c", 4);
-    expect_after(
-        &format!("git add -f server; git commit -qam both; {clone}; touch -d tomorrow store.c"),
-        0,
-    );
-    expect_after(
-        "echo >>store.c; git commit -qam source; touch -d tomorrow store.c",
-        4,
-    );
+    assert_eq!(found, expected, "{script}: {all}");
 }
 
 #[test]
-fn only_a_stale_program_that_a_script_names_stops_a_run() {
-    let project = built_checkout();
-    project.shell(
-        "printf '#!/bin/sh\\nexec ${0%%/*}/server none\\n' >start; chmod +x start
-         sed -i s,./server,./start, system.yaml
-         echo 'int main(void) { return 0; }' >tool.c; cc -o tool tool.c; touch -d 2020-01-01 tool",
+#[ignore = "makes several runs; CI runs it"]
+fn an_edited_source_stops_a_pass_but_a_checkout_does_not() {
+    let project = built_with("cc -g -o server store.c; cp store.c ../built.c");
+    expect_after(&project, "", Runs);
+    expect_after(&project, "touch store.c", Runs);
+    expect_after(&project, "echo >>store.c", Stops);
+    project.expect("sweep --junit reports/j.xml", 4, "store.c has changed");
+    let junit = std::fs::read_to_string(project.at("reports/j.xml")).unwrap();
+    assert!(junit.contains("store.c has changed"), "{junit}");
+    expect_after(&project, "touch -d 2001-01-01 store.c", Stops);
+    // This is what `git stash` and `git checkout` do.
+    expect_after(&project, "rm store.c; cp ../built.c store.c", Runs);
+    expect_after(&project, "echo >>store.c; touch server", Runs);
+    // The program may have an edit that its source has lost.
+    expect_after(&project, "cp ../built.c store.c", Stops);
+}
+
+#[test]
+fn a_newer_source_with_unknown_former_contents_stops_nothing() {
+    let project = built_with("cc -g -o server store.c");
+    expect_after(&project, "echo >>store.c", Warns);
+}
+
+#[test]
+fn a_file_that_no_exact_list_names_is_not_a_source() {
+    let project = built_with("cc -g -o server store.c");
+    expect_after(&project, "", Runs);
+    let namesakes = "mkdir tools; echo '#include \"gen.h\"' >tools/store.c; : >tools/gen.h";
+    expect_after(&project, namesakes, Runs);
+    // The symbols of this build have the name `store.c`, but not its directory.
+    expect_after(&project, "cc -o server store.c", Runs);
+    expect_after(&project, "echo >>store.c", Runs);
+}
+
+#[test]
+#[ignore = "makes several runs; CI runs it"]
+fn each_kind_of_exact_list_stops_a_pass() {
+    let library = "cc -g -shared -fPIC -o liblog.so log.c
+        cc -o server store.c -L. -Wl,--no-as-needed,-rpath,'$ORIGIN' -llog";
+    let separate = "cc -g -o server store.c; objcopy --only-keep-debug server server.debug
+        objcopy --strip-all --add-gnu-debuglink=server.debug server";
+    for (build, source) in [
+        ("cc -s -MD -include limits.h -o server store.c", "limits.h"),
+        (
+            "mkdir b; cd b; cc -gdwarf-4 -o ../server ../store.c",
+            "store.c",
+        ),
+        (library, "log.c"),
+        (separate, "store.c"),
+    ] {
+        let project = built_with(build);
+        expect_after(&project, "", Runs);
+        expect_after(&project, &format!("echo >>{source}"), Stops);
+    }
+}
+
+#[test]
+#[ignore = "makes several runs; CI runs it"]
+fn a_hash_in_the_debug_information_decides_without_an_earlier_run() {
+    // These are the directives that clang writes. Assemblers differ in the order of the hash's bytes.
+    for order in ["cat", "tac"] {
+        let project = built_with(&format!(
+            r#"md5=0x$(md5sum <log.c | cut -c-32 | fold -w2 | {order} | tr -d '\n')
+            printf '.file 0 "%s" "log.c" md5 %s\n' "$PWD" $md5 >log.s
+            printf '.file 1 "log.c" md5 %s\n.loc 1 1\nnop\n' $md5 >>log.s
+            cc -c -gdwarf-5 log.s; cc -z noexecstack -o server store.c log.o"#
+        ));
+        expect_after(&project, "touch log.c", Runs);
+        expect_after(&project, "echo >>log.c", Stops);
+        expect_after(&project, "touch server", Warns);
+    }
+}
+
+#[test]
+fn an_old_build_that_the_command_line_names_is_tested() {
+    let project = built_with("cc -g -o server store.c; cp server old");
+    project.expect("run --node-binary ./old", 0, "VALID");
+    project.shell("echo >>store.c; cc -g -o server store.c");
+    project.expect("run --node-binary ./old", 0, "old may lack an edit");
+}
+
+#[test]
+fn the_earlier_version_of_an_upgrade_may_be_old() {
+    let project = built_with("cc -g -o server store.c");
+    expect_after(&project, "", Runs);
+    let upgrade = "echo >>store.c; cc -g -o next store.c
+        echo 'upgrade: { binary: ./next }' >>system.yaml";
+    expect_after(&project, upgrade, Runs);
+    expect_after(&project, "echo >>store.c", Stops);
+}
+
+#[test]
+#[ignore = "needs Go; CI runs it"]
+fn a_go_program_is_stale_only_after_an_edit_to_a_package_that_it_imports() {
+    let system = "format: 1\nname: app\nbinary: ./server\nports: { client: 8080 }\n\
+        checks: { ok: { run: ['true'] } }\n";
+    let server = "package main\nimport \"net\"\n\
+        func main() { l, _ := net.Listen(\"tcp\", \":8080\"); for { l.Accept() } }\n";
+    let project = Project::new(&[
+        ("go.mod", "module example.test/app\ngo 1.19\n"),
+        ("cmd/server/main.go", server),
+        ("cmd/cli/dial.go", "package main\nfunc main() {}\n"),
+        ("system.yaml", system),
+        ("squall.toml", "format = 1\nsystem = \"system.yaml\"\n"),
+        (
+            "scenarios/s.yaml",
+            "format: 1\nname: s\nduration: 1s\ncluster: { nodes: 1 }\n",
+        ),
+    ]);
+    expect_after(
+        &project,
+        "go build -ldflags=-s -o server ./cmd/server",
+        Runs,
     );
-    project.expect("run", 0, "warning: tool.c is newer than tool");
-    project.shell("echo >>store.c");
-    project.expect("run", 4, "store.c is newer than server");
+    expect_after(&project, "echo >>cmd/cli/dial.go", Runs);
+    expect_after(&project, "echo >>cmd/server/main.go", Stops);
 }

@@ -1,8 +1,9 @@
 //! The files of the host that the runs of a system file depend on.
 
+mod as_built;
 pub(crate) mod build;
-mod checkout;
 mod definition;
+mod sources;
 pub(crate) mod user_builds;
 
 use crate::{
@@ -50,7 +51,7 @@ impl Inputs {
 
 impl HostInputs for Inputs {
     fn secrets(&self) -> Secrets {
-        Secrets::of_values(self.file.secrets())
+        self.file.secrets().clone()
     }
 
     fn locations(&self) -> String {

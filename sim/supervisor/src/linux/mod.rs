@@ -38,7 +38,7 @@ pub use programs::{flush_mappings, prepare_stalls};
 pub use requirements::check_requirements;
 pub use snapshot::{Forked, RunningClone, Snapshot, can_snapshot};
 pub use sys::fork::exit_clone;
-pub use tracee::{cpu_profile, has_leak_sanitizer};
+pub use tracee::{cpu_profile, has_leak_sanitizer, recorded_sources};
 
 use crate::program::{Exit, OutputFn, OutputStream, Program, RunOptions, UnavailableCalls};
 use crate::secrets::{hide_from, secrets_of};

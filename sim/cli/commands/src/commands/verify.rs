@@ -33,7 +33,7 @@ pub(crate) struct Args {
     /// Directory in which to save the plan of a timing that fails
     #[arg(long, default_value = "reports")]
     reports: PathBuf,
-    /// Test a program even if one of its sources is newer
+    /// Test a program even if one of its sources has changed since it was built
     #[arg(long)]
     allow_stale: bool,
     /// Print the result as one JSON object

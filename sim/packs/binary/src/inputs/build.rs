@@ -1,11 +1,9 @@
 //! Rejects a test binary that `squall test` has built from other sources than the present ones.
 
-use super::user_builds::{extension, files_below, modified};
 use crate::file::SystemFile;
-use squall_collections::DynSort;
 use squall_run::BuildInputs;
 use squall_supervisor::host;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 /// The most files that an error names.
 const NAMED_MAX: usize = 5;
@@ -22,10 +20,8 @@ pub(crate) fn require_current(file: &SystemFile) -> Result<(), String> {
         let (path, problem) = (path.display(), squall_input::escape(&problem));
         format!("cannot read {path}, which lists the sources of the test binary: {problem}. {fix}")
     })?;
-    let changed = match stored {
-        Some(stored) => stored.changed(&dir),
-        None => newer_sources(file, &dir).unwrap_or_default(),
-    };
+    // Earlier releases stored no list.
+    let changed = stored.map_or_else(Vec::new, |stored| stored.changed(&dir));
     let current = std::env::current_dir().unwrap_or_default();
     let name = |path: &PathBuf| {
         let path = path.strip_prefix(&current).unwrap_or(path);
@@ -42,23 +38,4 @@ pub(crate) fn require_current(file: &SystemFile) -> Result<(), String> {
         "the test binary of `{}` is out of date: {subject} changed since it was built. {fix}",
         file.document.name.0
     ))
-}
-
-/// For a directory that an earlier release wrote, which lacks the list of sources, returns the
-/// project's sources that are newer than the binary.
-fn newer_sources(file: &SystemFile, dir: &Path) -> Option<Vec<PathBuf>> {
-    dir.parent().filter(|it| it.ends_with("tests"))?;
-    let binary = dir.join(&file.document.kinds().first()?.binary.as_ref()?.0);
-    let language = match binary.extension() {
-        Some(it) if it == "test" => "go",
-        _ => binary.parent()?.ends_with("deps").then_some("rs")?,
-    };
-    let (built, project) = (
-        modified(&binary)?,
-        file.test_project()?.canonicalize().ok()?,
-    );
-    let is_newer = |it: &PathBuf| extension(it) == language && modified(it) > Some(built);
-    let mut found = Vec::from_iter(files_below(&project).filter(is_newer));
-    found.dyn_sort();
-    Some(found)
 }

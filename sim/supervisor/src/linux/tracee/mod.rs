@@ -37,6 +37,7 @@ mod watchdog;
 
 pub(crate) use address_space::Backing;
 pub(crate) use breakpoints::{Breakpoints, Location};
+pub use code::recorded_sources;
 pub(crate) use code::{SiteKind, Use, interpreter_of};
 pub(crate) use copy::{AnonymousFiles, NewIds, SavedProcess};
 pub use cpuid::cpu_profile;

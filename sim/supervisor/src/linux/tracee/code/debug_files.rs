@@ -87,7 +87,7 @@ impl ElfFile {
         })
     }
 
-    fn open(path: PathBuf) -> Option<ElfFile> {
+    pub(super) fn open(path: PathBuf) -> Option<ElfFile> {
         // Opening a named pipe would block.
         let file = path.is_file().then(|| File::open(&path))?.ok()?;
         ElfFile::new(&file, path)

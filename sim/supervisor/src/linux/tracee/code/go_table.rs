@@ -49,6 +49,7 @@ pub(super) struct GoTable<'a> {
     names: &'a [u8],
     units: &'a [u8],
     files: &'a [u8],
+    file_count: usize,
     values: &'a [u8],
     entries: &'a [u8],
 }
@@ -81,6 +82,7 @@ impl<'a> GoTable<'a> {
             names: part(0)?,
             units: part(1)?,
             files: part(2)?,
+            file_count: word(1)?,
             values: part(3)?,
             entries: part(4)?,
         })
@@ -128,6 +130,11 @@ impl<'a> GoTable<'a> {
     fn value(&self, function: usize, field: usize, offset: u64) -> Option<usize> {
         let (_, value) = self.rows(function, field).find(|it| offset < it.0.end)?;
         value.try_into().ok()
+    }
+
+    /// Returns the paths of all source files that have code in the program.
+    pub(super) fn file_names(&self) -> impl Iterator<Item = &'a [u8]> + use<'a> {
+        self.files.split(|byte| *byte == 0).take(self.file_count)
     }
 
     /// Returns the files of the function's code, including inlined code.

@@ -20,6 +20,7 @@ mod random;
 mod sites;
 mod source;
 mod source_filter;
+mod source_list;
 mod stall_sites;
 mod symbols;
 
@@ -37,6 +38,7 @@ pub(crate) use operand::{Operand, Use};
 pub(super) use origin::Origin;
 pub(crate) use random::RandomInstruction;
 pub(super) use source::{SourceLine, SourceMap, Sources};
+pub use source_list::recorded_sources;
 pub(crate) use stall_sites::SiteKind;
 pub(super) use stall_sites::{Site, SiteTable};
 pub(super) use symbols::Function;
