@@ -185,8 +185,12 @@ fn a_change_has_one_gitlab_pipeline_with_the_projects_jobs_and_squalls() {
             &format!("{include}\nunit:\n  script: [make]\n  {keys}\n"),
         );
     };
-    describe("");
-    expect_exit(&init(&site, "--scheduler gitlab --mode pr"), 0);
+    for (keys, may_skip) in [("only: [tags]", true), ("", false)] {
+        describe(keys);
+        let output = init(&site, "--scheduler gitlab --mode pr --force");
+        expect_exit(&output, 0);
+        assert_eq!(text(&output.stderr).contains("`only`"), may_skip);
+    }
     let all = ["unit", "squall-pr-build", "squall-pr", "squall-pr-merge"];
     assert_eq!(started(&site, Trigger::Branch), all);
     assert!(started(&site, Trigger::MergeRequest).is_empty());

@@ -41,21 +41,49 @@ pub(super) fn max_shards(kind: JobKind) -> u64 {
     }
 }
 
-/// Returns whether the project in `dir` may have jobs of its own, which start its pipelines.
-pub(super) fn has_own_jobs(dir: &Path) -> bool {
+/// The jobs of a project, in the order of the likelihood that they start a pipeline for a change.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum OwnJobs {
+    None,
+    /// Each has a condition, and none of those names merge requests.
+    Conditional,
+    /// Some job has no such condition, or is in a file that was not read.
+    Some,
+}
+
+/// Classifies the jobs of the project in `dir`.
+pub(super) fn own_jobs(dir: &Path) -> OwnJobs {
     let path = dir.join(MAIN_FILE);
+    if !path.exists() {
+        return OwnJobs::None;
+    }
     let text = std::fs::read_to_string(&path).ok();
     let Some(documents) = text.and_then(|it| parse_documents(&it, |_| None).ok()) else {
-        return path.exists();
+        return OwnJobs::Some;
     };
-    documents.iter().any(|document| match &document.kind {
-        Kind::Map(entries) => entries.iter().any(|(key, value)| match &key.kind {
-            Kind::Scalar(key) if key == "include" => includes_others(value),
-            Kind::Scalar(key) => !key.starts_with('.') && !SETTINGS.contains(&key.as_str()),
-            Kind::List(_) | Kind::Map(_) => true,
-        }),
-        Kind::Scalar(_) | Kind::List(_) => false,
-    })
+    let entries = documents.iter().flat_map(|document| match &document.kind {
+        Kind::Map(entries) => &entries[..],
+        Kind::Scalar(_) | Kind::List(_) => &[],
+    });
+    let classify = |(key, value): &(Node, Node)| match &key.kind {
+        Kind::Scalar(key) if key == "include" && !includes_others(value) => OwnJobs::None,
+        Kind::Scalar(key) if key.starts_with('.') || SETTINGS.contains(&key.as_str()) => {
+            OwnJobs::None
+        }
+        _ => match value.get("rules").or_else(|| value.get("only")) {
+            Some(condition) if !names_merge_requests(condition) => OwnJobs::Conditional,
+            _ => OwnJobs::Some,
+        },
+    };
+    entries.map(classify).max().unwrap_or(OwnJobs::None)
+}
+
+fn names_merge_requests(condition: &Node) -> bool {
+    match &condition.kind {
+        Kind::Scalar(text) => text.to_ascii_lowercase().contains("merge_request"),
+        Kind::List(items) => items.iter().any(names_merge_requests),
+        Kind::Map(entries) => entries.iter().any(|(_, value)| names_merge_requests(value)),
+    }
 }
 
 /// Returns whether the value of `include` names anything but generated files.

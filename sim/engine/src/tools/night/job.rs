@@ -87,8 +87,11 @@ pub fn generate_job(
     }
     if scheduler == Scheduler::Gitlab {
         // `--out` may name a directory of files that the project's main file includes.
-        let has_own_jobs = [Path::new("."), &*options.out].map(gitlab::has_own_jobs);
-        values.push(("HAS_OWN_JOBS", flag(has_own_jobs.contains(&true))));
+        let own = gitlab::own_jobs(Path::new(".")).max(gitlab::own_jobs(&options.out));
+        values.push(("HAS_OWN_JOBS", flag(own != gitlab::OwnJobs::None)));
+        if own == gitlab::OwnJobs::Conditional && options.kind == JobKind::PullRequest {
+            on_warning(NightWarning::NoPipelineForChanges);
+        }
     }
     if scheduler == Scheduler::Kubernetes {
         values.extend(kubernetes::sources(

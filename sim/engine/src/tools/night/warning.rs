@@ -21,6 +21,12 @@ pub enum NightWarning {
         /// The longest time budget that fits within the runner's limit, in minutes.
         max_budget_minutes: u64,
     },
+    /// No job of a project on GitLab is known to start the pipeline that Squall's jobs join.
+    #[error(
+        "every job in .gitlab-ci.yml has `rules` or `only`, and Squall runs only in a pipeline that \
+         one of them starts. If none runs for a change, add `start: {{ script: ['true'] }}`"
+    )]
+    NoPipelineForChanges,
     /// This scenario path does not exist on this machine, but may exist where the job runs.
     #[error("{} does not exist on this machine, so it was not validated", .0.display())]
     ScenariosNotChecked(PathBuf),
