@@ -61,6 +61,14 @@ fn a_set_has_the_intact_objects_on_all_pages_of_its_listing() {
         serve(&project, &format!("s3, {habit}"), "s3");
         project.expect(RUN, code, &[part]);
     }
+    // The oldest object is out of the reach of one attempt.
+    let load = "workloads: [set: { clients: 1, keys: 1, think: 80ms, mix: { add: 1 } }]";
+    project.scenario(
+        1,
+        &["cluster: { nodes: 1 }\nclients: { timeout: 1s }\n", load],
+    );
+    serve(&project, "s3, slow", "s3");
+    project.expect(RUN, INVALID, &["lost-write"]);
 }
 
 #[test]

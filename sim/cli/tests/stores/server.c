@@ -3,6 +3,7 @@
 // sql       PostgreSQL's protocol, for one register. With `versions`, a read also returns the previous value.
 // s3        One set, with two keys on a page. The habit is `v1` or `v2` for the style of listing, or
 //           `hollow` if the first object is listed but missing, or `empty` if no object has contents.
+//           `slow` is like `hollow`, and each object takes 150 ms.
 // http      One set that exits unless a value is a number, and one register whose reads return a list.
 //           With `versions`, that has the previous value too, from the sixth write on. With `echo`, it
 //           always has a second item.
@@ -65,7 +66,8 @@ static void s3(void) {
   if (sscanf(in, "PUT /squall/set1/%31[0-9]", values[count]) == 1) {
     count++;
   } else if (sscanf(in, "GET /squall/set1/%31[0-9]", name) == 1) {
-    if (is("hollow") && !strcmp(name, values[0])) return add(body, "<Error><Code>NoSuchKey</Code></Error>"), respond(404);
+    if (is("slow")) usleep(150000);
+    if ((is("hollow") || is("slow")) && !strcmp(name, values[0])) return add(body, "<Error><Code>NoSuchKey</Code></Error>"), respond(404);
     add(body, is("empty") ? "" : name);
   } else {
     int next = 0, after = cursor ? atoi(cursor + (is("v1") ? 14 : 6)) : 0;

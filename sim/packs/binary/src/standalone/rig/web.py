@@ -66,7 +66,7 @@ def parsed(text: str) -> Any:
 
 def results(response: Response, place: Json) -> list[str]:
     """Returns the texts that the header, the pointer and the pattern of `place` select."""
-    headers = [value for name, value in response.headers if name.lower() == place.get("header", "").lower()]
+    headers = list(dict.fromkeys(value for name, value in response.headers if name.lower() == place.get("header", "").lower()))
     sources = headers if "header" in place else [response.body.decode("utf-8-sig", "replace").strip()]
     # As in a simulation, a pointer into anything but JSON is an error.
     items = [json.loads(it) if "pointer" in place else parsed(it) if it.startswith('"') else it for it in sources if it]

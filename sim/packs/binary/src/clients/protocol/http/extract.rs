@@ -54,10 +54,12 @@ pub(super) fn list(extractor: Option<&Extractor>, response: &HttpResponse) -> Re
 
 /// Returns the text of everything that the extractor selects, except what is empty or null.
 fn items(extractor: Option<&Extractor>, response: &HttpResponse) -> Result<Vec<String>, String> {
-    let sources = match extractor.and_then(|it| it.header.as_ref()) {
+    let mut sources = match extractor.and_then(|it| it.header.as_ref()) {
         Some(name) => response.headers(&name.0).collect(),
         None => vec![response.body.trim_start_matches('\u{feff}').trim()],
     };
+    // A proxy may repeat a header.
+    sources.dedup();
     let (pointer, mut items) = (extractor.and_then(|it| it.pointer.as_ref()), Vec::new());
     for source in sources {
         match (pointer, serde_json::from_str(source)) {

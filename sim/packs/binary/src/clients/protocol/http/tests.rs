@@ -70,7 +70,7 @@ fn results_are_extracted() {
     let parse = |keys: &str| parse_value::<Extractor>("x", &format!("{{ {keys} }}")).unwrap();
     let response = |body: &str| HttpResponse {
         status: 200,
-        headers: vec![("ETag".to_string(), " 9".to_string())],
+        headers: vec![("ETag".to_string(), " 9".to_string()); 2],
         body: body.to_string(),
         keeps_alive: false,
         is_unframed: false,

@@ -137,6 +137,8 @@ pub(super) struct S3Client {
     intact_sets: BTreeSet<String>,
     /// The objects of sets that have been fetched, so that the next read can continue.
     fetched: BTreeSet<String>,
+    /// True once the client has tried to add to a set.
+    has_added: bool,
 }
 
 /// One attempt at one node.
@@ -164,6 +166,7 @@ impl S3Client {
             condition_test: Some(format!("conditions{ordinal}")),
             intact_sets: BTreeSet::new(),
             fetched: BTreeSet::new(),
+            has_added: false,
         }
     }
 
@@ -179,6 +182,7 @@ impl S3Client {
         deadline: LocalInstant,
     ) -> Attempted {
         let plain = self.bucket.plain(request);
+        self.has_added |= request.names() == ("set", "add");
         let mut attempt = Attempt {
             client: self,
             net,
@@ -276,8 +280,9 @@ impl Attempt<'_> {
     /// Reads a set. Fetching all objects in every read would take quadratic time, so a client does
     /// that only until it has once found them all. This covers the final reads, which have a new client.
     ///
-    /// A large set must not look like an outage, so a read spends only half of its time on this. It
-    /// starts with the newest members, which a crash is most likely to damage.
+    /// A client that adds members belongs to the load, which a large set must not stall, so its reads
+    /// spend only half of their time on this, newest members first. For any other, such as that of the
+    /// final reads, no attempt succeeds until all objects have been fetched.
     async fn members(&mut self, request: &Request) -> Attempted {
         let (key, mut listed) = (&request.key, Vec::new());
         for Listed { name, size } in self.list(key).await? {
@@ -301,7 +306,7 @@ impl Attempt<'_> {
         for (name, member) in listed {
             let is_known =
                 self.client.intact_sets.contains(key) || self.client.fetched.contains(&name);
-            if !is_known && self.net.now() < until {
+            if !is_known && (!self.client.has_added || self.net.now() < until) {
                 let read = self.client.bucket.listed(&name);
                 let Some(object) = self.send(&read).await?.found()? else {
                     // The checkers decide whether this member may be missing.
