@@ -392,3 +392,25 @@ fn a_job_gets_no_secret_from_the_commands_that_install_the_service() {
     let line = "night init --scheduler cron kill.yaml --system system.yaml";
     project.expect(line, 2, "write `curl -u ann:${PASSWORD} example.org`");
 }
+
+#[test]
+fn unusual_values_are_secret_and_ordinary_words_are_not() {
+    let harmless =
+        "auth::tests::login_works --bypass localhost --monkey banana1 --tls-key /certs/server";
+    let system = format!(
+        "format: 1\nname: s\nbinary: sh\nenv: {{ HEADER: Bearer T0kenT0kenT0kenT0kenT0ken }}\n\
+         args: ['{{system_dir}}/a.yaml', --pw, xyzzyxyzzy-1, --password, '[xyzzyxyzzy-2', \
+         --api-token, -Xxyzzyxyzzy-3, --secret, $UP-xyzzyxyzzy4, '{}']\n",
+        harmless.replace(' ', "', '")
+    );
+    let project = Project::new(&[("system.yaml", &system)]);
+    let latin1 = b"# caf\xe9\nhash_key: customer\npassword: >-\n  xyzzyxyzzy-5\n";
+    fs::write(project.at("a.yaml"), latin1).unwrap();
+    let file = squall_binary::SystemFile::load(&project.at("system.yaml")).unwrap();
+    assert_clean("system.yaml", &file.secrets().masked(system.as_bytes()));
+    assert_clean("a.yaml", &file.secrets().masked(latin1));
+    let text = format!("{harmless} customer");
+    assert_eq!(file.secrets().hide(&text), text);
+    // Stored plans have this name.
+    assert!(file.secrets().from_variables("${env.HEADER}").is_ok());
+}

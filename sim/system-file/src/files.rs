@@ -120,8 +120,8 @@ impl DataFile {
     pub(super) fn text(&self, size_max: usize) -> Option<Template> {
         match &self.contents {
             Contents::Text(text) => (text.source().len() <= size_max).then(|| (**text).clone()),
-            Contents::Bytes(bytes) if bytes.len() > size_max => None,
-            Contents::Bytes(bytes) => str::from_utf8(bytes).ok().map(Template::literal),
+            Contents::Bytes(bytes) if bytes.len() > size_max || bytes.contains(&0) => None,
+            Contents::Bytes(bytes) => Some(Template::literal(&String::from_utf8_lossy(bytes))),
         }
     }
 

@@ -93,7 +93,7 @@ fn has_password(words: &[String]) -> bool {
 
 /// Returns whether a name is that of a password, whose value may look like any word.
 pub(super) fn names_password(name: &str) -> bool {
-    has_password(&words(name))
+    has_password(&words(name)) || ["--pass", "--pw"].contains(&name)
 }
 
 /// Returns whether a name has a word such as `ttl` after that for a credential.
@@ -134,7 +134,7 @@ fn names_credential(name: &str, value: &str) -> bool {
         return false;
     };
     if ENDS.split(' ').any(|end| last.ends_with(end))
-        || (words.len() > 1 && LAST_WORDS.contains(&&**last))
+        || ((words.len() > 1 || name.starts_with("--")) && LAST_WORDS.contains(&&**last))
     {
         return true;
     }

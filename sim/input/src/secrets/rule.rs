@@ -10,8 +10,8 @@
 use super::{
     names::{is_credential, is_path, is_public, looks_generated},
     search::{
-        Found, Scope, credential, find_in, find_in_words, is_in_name, is_plausible, url_passwords,
-        without_scheme,
+        Found, Scope, credential, find_in, find_in_phrases, find_in_words, is_in_name,
+        is_plausible, url_passwords, without_scheme,
     },
 };
 use percent_encoding::percent_decode_str;
@@ -61,6 +61,10 @@ fn find(name: &str, value: &str, is_private: bool) -> Found {
     found.extend(url_tokens(value).map(named));
     if !is_whole && !value.starts_with('/') && !is_path(value) {
         found.extend(inner_tokens(value).map(named));
+    }
+    // These come last, because plans name a token after its variable alone.
+    for (setting, part) in find_in_phrases(value, Scope::Variable) {
+        found.push((format!("{name}_{setting}"), part));
     }
     completed(found, Some(value), &[name])
 }

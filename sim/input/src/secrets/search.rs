@@ -2,11 +2,11 @@
 
 use super::names::{
     CREDENTIAL_LEN_MIN, is_count, is_credential, is_key_file, is_path, is_plain, is_public,
-    may_name_credential, names_attribute, names_password, variable_name,
+    looks_generated, may_name_credential, names_attribute, names_password, variable_name,
 };
 
-/// The starts of values that are flags or structures.
-const NOT_SECRET: [&str; 3] = ["--", "{", "["];
+/// The length from which an argument that starts with a dash can be a token instead of a flag.
+const DASHED_LEN_MIN: usize = 12;
 
 /// The schemes that can precede a credential in a header.
 const SCHEMES: [&str; 3] = ["basic ", "bearer ", "token "];
@@ -98,7 +98,10 @@ fn is_substitution(value: &str) -> bool {
         .split(|it: char| !it.is_alphanumeric() && it != '_');
     let name = parts.next().unwrap_or_default();
     // A password may start with `$` too.
-    !name.contains(char::is_lowercase) || name.chars().all(|it| it.is_lowercase() || it == '_')
+    let has_one_case =
+        !name.contains(char::is_lowercase) || name.chars().all(|it| it.is_lowercase() || it == '_');
+    let is_random = |part: &str| looks_generated(part) && part.contains(char::is_lowercase);
+    has_one_case && (name.is_empty() || rest.contains('/') || !parts.any(is_random))
 }
 
 /// Returns whether a value without quotes is code or a pattern, as `get("token")` and `\w+` are.
@@ -118,19 +121,33 @@ fn secret(name: &str, value: &str, scope: Scope) -> Option<(String, String)> {
             || value.contains("://")
             || MODES.split(' ').any(|it| it.eq_ignore_ascii_case(value))
     };
+    // A password may start with a bracket too.
+    let is_unclosed =
+        scope == Scope::Text && looks_generated(value) && !value.contains([']', '}', '"', '\'']);
     let is_secret = is_plausible(value)
         && !is_count(name, value)
         && !is_path(value)
-        && !NOT_SECRET.iter().any(|it| value.starts_with(it))
+        && !value.starts_with("--")
+        && (is_unclosed || !value.starts_with(['{', '[']))
         && (scope == Scope::Variable || !is_setting());
     is_secret.then(|| (variable_name(name), value.to_string()))
+}
+
+/// Returns false for settings such as `hash_key: customer`. Files and flags have many of those.
+fn is_certain(name: &str, value: &str) -> bool {
+    let lower = name.to_ascii_lowercase();
+    let has = |parts: &[&str]| parts.iter().any(|part| lower.contains(part));
+    let may_be_word = names_password(name)
+        || name == "AUTH"
+        || has(&["api", "authorization", "credential", "token"]);
+    !has(&["bypass", "compass", "hotkey", "monkey"])
+        && (!is_plain(value) || (may_be_word && !names_attribute(name)))
 }
 
 fn credential_in(name: &str, value: &str, scope: Scope) -> Option<(String, String)> {
     let is_secret = is_credential(name, without_scheme(value))
         && DATA_NAMES.split(' ').all(|it| it != variable_name(name))
-        // `secretName` is not a secret.
-        && (scope == Scope::Variable || !names_attribute(name) || !is_plain(value));
+        && (scope == Scope::Variable || is_certain(name, value));
     is_secret.then(|| secret(name, value, scope))?
 }
 
@@ -149,13 +166,16 @@ fn is_switch(flag: &str, next: &str) -> bool {
 pub(super) fn find_in_words(words: &[&str]) -> Found {
     let mut found = client_passwords(words);
     let is_name = |text: &str| text.chars().all(is_in_name);
+    let is_flag = |text: &str| {
+        let is_token = text.len() >= DASHED_LEN_MIN && text.contains(char::is_uppercase);
+        text.starts_with('-') && !(is_token && looks_generated(text) && is_name(text))
+    };
     for (index, word) in words.iter().enumerate() {
         // Any other word may be a command or the name of a test, as in `pytest -k token tests/`.
         let is_set = index > 0 && words[index - 1].eq_ignore_ascii_case("set");
         let has_value = is_name(word) && (word.starts_with('-') || is_set);
         let next = words.get(index + 1);
-        let separate =
-            next.filter(|next| has_value && !next.starts_with('-') && !is_switch(word, next));
+        let separate = next.filter(|next| has_value && !is_flag(next) && !is_switch(word, next));
         let attached = word.split_once('=').filter(|(name, _)| is_name(name));
         let setting = attached.or(separate.map(|value| (*word, *value)));
         match setting.and_then(|(name, value)| credential(name, value)) {
@@ -303,6 +323,19 @@ fn phrase_passwords(line: &str, words: &[&str]) -> Found {
     found
 }
 
+/// Returns the secret of a key of YAML whose value is on the next line.
+fn on_next_line(line: &str, next: &str) -> Option<(String, String)> {
+    let (name, rest) = line.trim().split_once(':')?;
+    let indent = |line: &str| line.len() - line.trim_start().len();
+    let value = next.trim().trim_matches(['"', '\'']);
+    let is_value = ["", "|", "|-", ">", ">-"].contains(&rest.trim())
+        && indent(next) > indent(line)
+        && !value.starts_with(['-', '#'])
+        && !value.contains(": ")
+        && !value.ends_with(':');
+    is_value.then(|| credential_in(name, value, Scope::Configuration))?
+}
+
 /// Searches a text for settings, passwords in addresses, and private keys.
 pub(super) fn find_in(text: &str, scope: Scope) -> Found {
     let mut found = Vec::new();
@@ -311,6 +344,10 @@ pub(super) fn find_in(text: &str, scope: Scope) -> Found {
         for name in names.filter(|name| may_name_credential(name)) {
             found.extend(Mention::new(line, name).secrets(scope));
         }
+    }
+    if scope == Scope::Configuration {
+        let pairs = text.lines().zip(text.lines().skip(1));
+        found.extend(pairs.filter_map(|(line, next)| on_next_line(line, next)));
     }
     for (scheme, password) in url_passwords(text) {
         found.extend(secret(&format!("{scheme}_password"), password, scope));
@@ -323,6 +360,15 @@ pub(super) fn find_in(text: &str, scope: Scope) -> Found {
         let key = key.and_then(|it| it.1.split_once("-----END"));
         found.extend(key.map(|it| ("PRIVATE_KEY".to_string(), it.0.trim().to_string())));
     }
+    if scope != Scope::Variable {
+        found.extend(find_in_phrases(text, scope));
+    }
+    found
+}
+
+/// Searches a text for the secrets that no setting names. [`find_in`] does so too, except in a variable.
+pub(super) fn find_in_phrases(text: &str, scope: Scope) -> Found {
+    let mut found = Found::new();
     for line in text.lines() {
         let words = line.split_whitespace();
         let words = Vec::from_iter(words.map(|word| word.trim_matches(['"', '\''])));
@@ -377,7 +423,10 @@ fn login_passwords(text: &str) -> impl Iterator<Item = &str> {
 
 /// Returns the value that follows `name` on its line. If its end depends on the reader, there are two.
 fn values_after<'l>(before: &str, name: &str, after: &'l str) -> Option<Vec<&'l str>> {
-    if before.ends_with('<') {
+    if after.starts_with("::") {
+        // That is the path of a module or a test, such as `auth::tests::login`.
+        return None;
+    } else if before.ends_with('<') {
         return Some(vec![after.split_once('>')?.1.split_once('<')?.0.trim()]);
     }
     let is_first = ["", "-", "export"].contains(&before.trim());

@@ -312,6 +312,8 @@ fn a_value_is_found_in_each_form_that_a_program_may_read() {
         values(find_in_variable("DB_PASS", "12345678")),
         ["12345678"]
     );
+    let after_scheme = find_in_variable("A", &format!("Bearer {token}"));
+    assert_eq!(after_scheme, [("A".to_string(), token.to_string())]);
     let whole = values(find_in_variable("AUTH", "Bearer dummy-1"));
     assert_eq!(whole, ["Bearer dummy-1", "dummy-1"]);
     assert_eq!(

@@ -21,8 +21,10 @@ pub(super) fn secrets_in(paths: &[PathBuf]) -> Found {
         if !is_dotenv(&path)
             && path.metadata().is_ok_and(is_small)
             && seen.insert(path.clone())
-            && let Ok(text) = fs::read_to_string(&path)
+            && let Ok(bytes) = fs::read(&path)
+            && !bytes.contains(&0)
         {
+            let text = String::from_utf8_lossy(&bytes);
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             let prefix = variable_name(name.trim_start_matches('.'));
             let named = |(own, value)| (format!("{prefix}_{own}"), value);
