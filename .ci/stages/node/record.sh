@@ -3,6 +3,7 @@
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../../lib.sh"
 
+install_debian curl
 fetch_etcd
 build_release
 .ci/record-etcd "$SQUALL_ETCD_35" "$SQUALL_ETCD_34" "$squall" 2

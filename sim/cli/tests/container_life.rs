@@ -413,7 +413,7 @@ fn a_pass_says_that_a_volume_of_several_equal_writers_has_no_faults() {
     ));
     assert_has(
         &project.run("", &[], 0),
-        &["unchecked disk faults on a shared volume"],
+        &["unchecked disk faults reach at most one writer of a shared volume"],
     );
 }
 

@@ -1,6 +1,8 @@
 //! Tests that a sweep passes only if it has tested everything that the user wrote.
 
+mod corrupted_keys;
 mod disabled_elements;
+mod omissions;
 
 use crate::empty_runs::Project;
 use serde_json::Value;

@@ -91,7 +91,7 @@ fn a_read_only_node_is_restarted_when_its_fault_ends() {
         "available: { max_gap: 2s }\nquorum_writes: { within: 1s }\n\
          checkers: [liveness, available, quorum-writes]\n",
     );
-    let unchecked = "\nunchecked   recovery from a disk error (";
+    let unchecked = "\nunchecked   recovery from a disk error was not checked";
     project.expect(
         &format!("{RUN} --verbose"),
         0,
@@ -194,13 +194,13 @@ fn a_pass_names_the_checks_that_it_omitted() {
     project.system("args: [none]");
     let down = "cluster: { nodes: 3 }\nfaults: [{ at: 1s, kill: { target: n3 } }]\n";
     project.scenario(2, &[REGISTER, keys, down]);
-    let line = "\nunchecked   the level of errors (a member was down or damaged)\n";
+    let line = "\nunchecked   the level of errors was not checked, because a member was down";
     project.expect(RUN, 0, &[line]);
     let sweep = "sweep s.yaml --system system.yaml --count 2 --jobs 1";
     project.expect(
         sweep,
         0,
-        &["unchecked in s: the level of errors in 2 valid runs ("],
+        &["unchecked in s: in 2 valid runs, the level of errors was not"],
     );
 }
 
@@ -212,7 +212,11 @@ fn a_pass_states_that_a_fault_could_not_wait_for_pinned_clients() {
     let restart = "kill: { target: n1, restart_after: 10ms }";
     let faults = format!("faults: [{{ at: 1s, {restart} }}, {{ at: 8s, {restart} }}]\n");
     project.scenario(9, &[REGISTER, keys, &faults]);
-    project.expect(RUN, 0, &["\nunchecked   progress between faults ("]);
+    project.expect(
+        RUN,
+        0,
+        &["\nunchecked   progress between faults was not checked"],
+    );
 }
 
 #[test]

@@ -214,7 +214,7 @@ fn full_every_run_of_a_swarm_of_commands_tests_a_loss() {
     configure_command(&project, "left-out", "singleton");
     let keys = "allow_early_faults: true\nallow_untested: [faults]\n";
     project.scenario(3, &[load, PARTITION, keys]);
-    let line = "\nunchecked   the loss of a node (no write or command could be repeated)\n";
+    let line = "\nunchecked   the loss of a node was not checked, because no write or command";
     project.expect(RUN, 0, &[line]);
 }
 
@@ -230,7 +230,23 @@ fn only_a_loss_that_a_healthy_cluster_survives_counts() {
         ("slow", 3, "", stated, 1, Some("stuck")),
         ("readmits", 3, "", "", 0, Some("late")),
         ("readmits", 3, "", stated, 1, Some("stuck")),
-        ("needs-all", 3, "", "", 0, Some("stalled")),
+        ("needs-all", 3, "", "", 4, Some("stalled")),
+        (
+            "needs-all",
+            3,
+            "",
+            "allow_untested: [tolerance]",
+            0,
+            Some("stalled"),
+        ),
+        (
+            "needs-all",
+            3,
+            "tolerates: minority",
+            "",
+            1,
+            Some("stalled"),
+        ),
         ("needs-all", 3, "tolerates: 0", "", 0, None),
     ] {
         configure(
@@ -244,6 +260,26 @@ fn only_a_loss_that_a_healthy_cluster_survives_counts() {
         let steps = trials(&project).1;
         let found = steps.last().and_then(|it| it.split(' ').next_back());
         assert_eq!(found, last, "{behavior} on {nodes} nodes: {steps:?}");
+    }
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_cluster_that_needs_every_node_never_passes_by_default() {
+    let project = project();
+    let sweep = "sweep s.yaml --system system.yaml --count 1 --cause-share 0%";
+    for (system, code, text) in [
+        ("", 4, "add `tolerates: 0` to the system file"),
+        ("tolerates: 1", 1, "liveness/not-tolerated"),
+    ] {
+        configure(
+            &project,
+            "needs-all",
+            3,
+            system,
+            &[LOAD, PARTITION].concat(),
+        );
+        project.expect(sweep, code, &[text]);
     }
 }
 

@@ -24,7 +24,10 @@ impl<O: Operation, A: Response> Harness<O, A> {
 
     /// Sets how many nodes may lose their data or stay down. The default is a minority.
     pub fn tolerates(self, failures: Tolerance) -> Self {
-        self.change(move |profile| profile.tolerance = failures)
+        self.change(move |profile| {
+            profile.tolerance = failures;
+            profile.states_tolerance = true;
+        })
     }
 
     /// Sets whether a node resumes service after a disk error without a restart, which is the default.

@@ -41,8 +41,63 @@ pub const HEALTH_SKIPPED: &str = "health-skipped";
 /// The event of a run in which no test has passed across an unseen restart.
 pub const UNSEEN_RESTARTS_UNTESTED: &str = "unseen-restarts-untested";
 
+/// The claim that a test has passed across an unseen restart.
+pub const UNSEEN_RESTARTS: &str = "unseen-restarts";
+
+/// The claim that the cluster serves without the nodes whose loss it is assumed to tolerate.
+pub const TOLERANCE: &str = "tolerance";
+
+/// The start of the claim that an action of a system file succeeds. Its name follows.
+pub const ACTION: &str = "action/";
+
+/// The start of the claim that a pattern in a swarm's `processes` matches. The pattern follows.
+pub const PROCESS: &str = "process/";
+
+/// The start of the claim that a program can use a feature of the file system. The feature follows.
+pub const REFUSED: &str = "refused/";
+
+/// The start of the claim that a test of a command is performed. Its name follows.
+pub const SKIPPED: &str = "skipped/";
+
+/// The name that accepts all [`SKIPPED`] tests.
+pub const ALL_SKIPPED: &str = "skipped";
+
+/// The start of the claim that the regressions of another system file run. That file's name follows.
+pub const REGRESSIONS: &str = "regressions/";
+
 /// The claims that only the runs of a scenario can show to be required.
-pub const OF_ANY_SCENARIO: [&str; 5] = [WRITES, RESPONSES, CRASH_POINTS, MOST_RUNS, HEALTH_SKIPPED];
+pub const OF_ANY_SCENARIO: [&str; 4] = [WRITES, RESPONSES, CRASH_POINTS, MOST_RUNS];
+
+/// The checks that a run may have to omit. Most are named after the event that marks the omission.
+pub const OMITTED_CHECKS: [&str; 12] = [
+    "disk-recovery-untested",
+    "error-level-skipped",
+    "faults-not-held",
+    HEALTH_SKIPPED,
+    "isolation-untested",
+    "loss-skipped-for-members",
+    "loss-skipped-for-writes",
+    "no-peer-messages",
+    "restart-without-disk-read",
+    TOLERANCE,
+    UNSEEN_RESTARTS,
+    "volume-without-faults",
+];
+
+/// Returns whether `name` accepts something that may be left out of every scenario of a system.
+pub fn is_of_system(name: &str) -> bool {
+    let has_subject = |start| name.strip_prefix(start).is_some_and(|it| !it.is_empty());
+    OMITTED_CHECKS.contains(&name)
+        || name == ALL_SKIPPED
+        || [ACTION, REFUSED, SKIPPED, REGRESSIONS]
+            .into_iter()
+            .any(has_subject)
+}
+
+/// Returns whether the entry `accepted` of `allow_untested` accepts the claim `name`.
+pub fn accepts(accepted: &str, name: &str) -> bool {
+    accepted == name || (accepted == ALL_SKIPPED && name.starts_with(SKIPPED))
+}
 
 /// The part that the requests to one endpoint have in the pairs and cuts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

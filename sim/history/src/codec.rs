@@ -16,8 +16,8 @@ use std::{
 /// All earlier versions can be read. Versions 1 and 2 had fewer operations, and version 3 did not
 /// record log syncs or membership entries. Up to version 5, failures had no codes and effects were
 /// plain text. Version 6 stored incidents, assertions and stalls as the state of a node, and
-/// version 7 a request that timed out as a rejected one.
-pub const FORMAT: u32 = 8;
+/// version 7 a request that timed out as a rejected one. Version 9 only adds notices and their fields.
+pub const FORMAT: u32 = 9;
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -30,6 +30,9 @@ pub struct LogSummary {
     /// For each command, the first tests that all of its passing executions have skipped.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub skipped_tests: BTreeMap<String, Vec<String>>,
+    /// The calls of the nodes that failed only because Squall lacks them, with their errors.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub refused_calls: BTreeSet<String>,
     /// The tests that passed, by command. Some runners name none.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub passed_tests: BTreeMap<String, BTreeSet<String>>,

@@ -34,6 +34,8 @@ pub enum LossStep {
     StillBusy(u64),
     /// Even without faults, no write succeeded after this loss by the deadline.
     NotTolerated,
+    /// Like `NotTolerated`, although the user has stated that the cluster tolerates this loss.
+    Disproved,
     /// In a rerun, the service rejected the writes even before the loss.
     NotCaused,
     /// In a rerun that waited longer, a write succeeded at this time.
@@ -49,9 +51,9 @@ pub enum LossStep {
 }
 
 impl LossStep {
-    /// Returns whether this step shows that the faults have cost the cluster its tolerance.
+    /// Returns whether this step shows that the cluster lacks a tolerance that it must have.
     pub fn is_violation(self) -> bool {
-        matches!(self, LossStep::Stuck(_))
+        matches!(self, LossStep::Stuck(_) | LossStep::Disproved)
     }
 
     /// Returns whether this step is the result of further runs, and so was appended to its history.
@@ -145,7 +147,7 @@ impl Loss {
                     time(wait)
                 )
             }
-            LossStep::NotTolerated => {
+            LossStep::NotTolerated | LossStep::Disproved => {
                 f.write_str("stops writes until the deadline, even if it is lost without faults")
             }
             LossStep::Undecided => {

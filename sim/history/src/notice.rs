@@ -8,7 +8,7 @@ use crate::places::PlaceProfile;
 use crate::resend::{Comparison, ResendRecord};
 use crate::state_difference::StateDifference;
 use crate::{
-    ClientId, Incident, NodeId, OpId, Party, SimTime, Stall, StepCheck,
+    ClientId, Incident, NodeId, Omission, OpId, Party, SimTime, Stall, StepCheck,
     assertions::AssertionSummary, execution::ExecutionRecord, identity::Identity,
 };
 use serde::{Deserialize, Serialize};
@@ -109,13 +109,8 @@ pub enum Notice {
     Step(StepCheck),
     /// The invariants and the errors in the nodes' output, at the end of the run.
     Logs(Box<LogSummary>),
-    /// The run gives a checker nothing to check.
-    Unchecked {
-        /// The name of the checker.
-        checker: String,
-        /// The reason, and the next step.
-        reason: String,
-    },
+    /// The run has left something out.
+    Unchecked(Omission),
     /// A client is down throughout the period with a connected quorum that has just begun.
     ClientAbsent {
         /// The client.
@@ -169,7 +164,7 @@ impl Notice {
             | Notice::Logs(_)
             | Notice::Cured { .. }
             | Notice::TooSlow { .. }
-            | Notice::Unchecked { .. } => None,
+            | Notice::Unchecked(_) => None,
             Notice::Sent { node, .. } => Some(Party::Node(*node)),
             Notice::Diverged(difference) => Some(Party::Node(difference.later.node)),
             Notice::ClientAbsent { client } => Some(Party::Client(*client)),
@@ -224,8 +219,8 @@ impl fmt::Display for Notice {
             Notice::Unfinished { step } => write!(f, "has not performed the step {step}"),
             Notice::Step(check) => check.fmt(f),
             Notice::ClientAbsent { .. } => f.write_str("is down"),
-            Notice::Unchecked { checker, reason } => {
-                write!(f, "does not test `{checker}`: {reason}")
+            Notice::Unchecked(Omission { name, reason, .. }) => {
+                write!(f, "does not test `{name}`: {reason}")
             }
             Notice::Sent {
                 group: 0, message, ..

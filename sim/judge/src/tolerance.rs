@@ -7,6 +7,9 @@ use std::time::Duration;
 /// The kind of this violation of `liveness`.
 pub const LOST_TOLERANCE: &str = "lost-tolerance";
 
+/// The kind of the violation of `liveness` that a stated tolerance does not hold even without faults.
+pub const NOT_TOLERATED: &str = "not-tolerated";
+
 /// The violations of `liveness` that concern one stuck node, so that a later fault can cure them.
 pub const CURABLE: [&str; 4] = [
     LOST_TOLERANCE,
@@ -31,6 +34,14 @@ pub(crate) fn check_tolerance(view: &View<'_>) -> Verdict {
                 .with_nodes(suspects(loss))
                 .with_nodes(loss.lost.iter().copied())
                 .into();
+        } else if step == LossStep::Disproved {
+            let summary = format!(
+                "the cluster does not tolerate the loss of {}, although `tolerates` states that it \
+                 does: no write succeeded, even in a run without other faults. A fault only prompts that test",
+                list_nodes(&loss.lost)
+            );
+            let witness = Witness::new(NOT_TOLERATED, entry.t, vec![], summary);
+            return witness.with_nodes(loss.lost.iter().copied()).into();
         } else if step == LossStep::Undecided {
             undecided.push(loss);
         }
@@ -112,6 +123,7 @@ mod tests {
             (&[(2, Stalled(1)), (2, Failover(2))], "valid"),
             (&[(2, Stalled(1)), (2, Undecided)], "unknown"),
             (&[(2, Stalled(1)), (2, NotTolerated)], "valid"),
+            (&[(2, Stalled(1)), (2, Disproved)], "invalid"),
             (&[(2, Stalled(1)), (2, Late(2))], "valid"),
             (
                 &[

@@ -133,6 +133,21 @@ impl Process {
         }
     }
 
+    /// Passes a call that has failed only because the simulation lacks it to
+    /// [`Watcher::refused`](crate::Watcher::refused).
+    pub fn report_refused_call(&self, call: &str) {
+        let machine = self.machine();
+        let (_, state) = machine.lock();
+        state.watcher.refused(call);
+    }
+
+    /// Passes something that the simulation has left out to [`Watcher::omitted`](crate::Watcher::omitted).
+    pub fn report_omission(&self, omission: squall_history::Omission) {
+        let machine = self.machine();
+        let (now, state) = machine.lock();
+        state.watcher.omitted(state.net.since_epoch(now), omission);
+    }
+
     /// Passes the content of an SDK message to [`Watcher::sdk_report`](crate::Watcher::sdk_report).
     pub fn report_sdk_message(&self, report: SdkReport<'_>) -> bool {
         let now = self.machine().now();

@@ -19,6 +19,12 @@ pub trait Watcher: Send + Sync {
     /// made one of its operations fail.
     fn gave_up(&self, _host: HostId) {}
 
+    /// Reports that a node's `call` has failed only because the simulation lacks it.
+    fn refused(&self, _call: &str) {}
+
+    /// Reports something that the simulation of a node has left out.
+    fn omitted(&self, _at: SimTime, _omission: squall_history::Omission) {}
+
     /// Reports that the process on `host` read stored data: a file's contents, a directory listing,
     /// or the size of a file that it looked up.
     fn disk_read(&self, _at: SimTime, _host: HostId) {}

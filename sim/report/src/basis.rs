@@ -3,7 +3,9 @@
 use crate::{RunReport, plain::one_line};
 use serde::{Deserialize, Serialize};
 use squall_collections::Collect;
-use squall_history::{Entry, EntryKind, Event, Loss, LossStep, NodeId, Notice, command_results};
+use squall_history::{
+    Entry, EntryKind, Event, Loss, LossStep, NodeId, Notice, Omission, command_results,
+};
 use squall_judge::{DELIVERED_LATE, RECOVERED_LATE};
 use std::collections::BTreeMap;
 
@@ -102,15 +104,20 @@ pub(crate) fn untolerated_loss(history: &[Entry]) -> Vec<NodeId> {
     found.map_or(vec![], |(loss, _)| loss.lost)
 }
 
-/// Returns the reason why a checker had nothing to check, by its name, if the run recorded one.
-pub(crate) fn unchecked_reasons(history: &[Entry]) -> BTreeMap<String, String> {
-    let reasons = history
+/// Returns whether a write has succeeded without some nodes.
+pub(crate) fn has_survived_loss(history: &[Entry]) -> bool {
+    use LossStep::{Failover, Late, Survived};
+    losses(history).any(|(_, step)| matches!(step, Survived(_) | Late(_) | Failover(_)))
+}
+
+/// Returns the omissions that the run has recorded.
+pub(crate) fn omissions(history: &[Entry]) -> impl Iterator<Item = &Omission> {
+    history
         .iter()
         .filter_map(|entry| match entry.what.notice()? {
-            Notice::Unchecked { checker, reason } => Some((checker.clone(), reason.clone())),
+            Notice::Unchecked(omission) => Some(omission),
             _ => None,
-        });
-    reasons.collect_map()
+        })
 }
 
 fn seconds(nanos: u64) -> f64 {

@@ -32,6 +32,8 @@ pub struct SweepContext {
     pub(crate) requests: BTreeMap<String, RequestAccount>,
     /// Whether what only the runs discover, such as assertions, is an obligation too (`--strict`).
     pub strict: bool,
+    /// What the selection of the sweep's files has left out.
+    pub omissions: Vec<squall_history::Omission>,
     /// Whether this is one shard of a larger sweep.
     pub is_shard: bool,
     /// The reason why some runs are missing: an interrupt, an internal error, or missing results

@@ -4,10 +4,10 @@ use crate::{
     ObligationState, Sweep, TestResult,
     plain::{count, flat, one_line},
     remarks::{ENDPOINTS, LIST_MAX, Remark},
-    result::claims::WARNINGS,
     tally::ScenarioTally,
 };
 use squall_collections::Collect;
+use squall_history::{Omission, claims::REFUSED};
 use std::collections::BTreeSet;
 
 /// The minimum number of runs for which the summary gives an upper bound on the failure rate. With
@@ -157,7 +157,9 @@ impl Sweep {
         for name in self.ordinary_scenarios() {
             // Several plans can share a name.
             if all.iter().all(|(listed, _)| *listed != name) {
-                let mut remarks = self.tally(name).basis.sweep_remarks();
+                let gaps = self.listed_gaps(|scenario| scenario == name);
+                let lists = |claim: &str| gaps.contains(claim) || claim.starts_with(REFUSED);
+                let mut remarks = self.tally(name).basis.sweep_remarks(&lists);
                 if let Some(remark) = remarks.iter_mut().find(|it| it.label == ENDPOINTS) {
                     let lines = self.request_lines(name);
                     remark
@@ -185,14 +187,9 @@ impl Sweep {
 
     /// Returns the warnings that do not concern one scenario's obligations.
     pub(crate) fn general_warnings(&self) -> Vec<String> {
-        let warning = |(event, text): (&str, &str)| {
-            let runs: u64 = self
-                .tallies()
-                .filter_map(|tally| tally.account.claims.get(event))
-                .map(|runs| runs.untested)
-                .sum();
-            (runs > 0).then(|| format!("in {}, {text}", count(runs, "run")))
-        };
+        let gaps = self.listed_gaps(|_| true);
+        let mut refusals = self.refusals();
+        refusals.retain(|omission| !gaps.contains(&omission.name));
         let known_misses = self.missed_canaries().into_iter().filter_map(|canary| {
             let (name, entry) = (&canary.scenario, self.known_miss(canary)?);
             let (link, day) = (&entry.link, entry.last_day());
@@ -200,8 +197,32 @@ impl Sweep {
                 "the canary {name} was not caught, which is known: {link} (until {day})"
             )))
         });
-        let general = WARNINGS.into_iter().filter_map(warning);
+        let general = refusals.into_iter().map(|omission| flat(&omission.reason));
         general.chain(known_misses).collect()
+    }
+
+    /// Returns the calls for storing data that Squall has refused in any run.
+    pub fn refusals(&self) -> Vec<Omission> {
+        let claims = self.tallies().flat_map(|tally| &tally.account.claims);
+        let refused = claims.filter(|(name, runs)| runs.is_lasting() && name.starts_with(REFUSED));
+        let all = refused.filter_map(|(name, runs)| {
+            let (_, reason) = runs.example.as_ref()?;
+            Some(Omission::lasting(name, reason))
+        });
+        Vec::from_iter(all.collect_set())
+    }
+
+    /// Returns the names that the report lists as open or accepted for the scenarios that `is_wanted`.
+    fn listed_gaps(&self, is_wanted: impl Fn(&str) -> bool) -> BTreeSet<String> {
+        let wanted = self.selected.iter().filter(|it| is_wanted(&it.scenario));
+        let obligations = wanted.flat_map(|selected| self.obligations(selected));
+        let is_enforced = self.enforces_obligations();
+        let listed = obligations.filter(|obligation| match obligation.state {
+            ObligationState::Tested => false,
+            ObligationState::Accepted => true,
+            ObligationState::Open => is_enforced,
+        });
+        listed.map(|obligation| obligation.name).collect_set()
     }
 
     /// Returns the gaps that the scenarios accept, as `scenario: name`.

@@ -26,6 +26,9 @@ pub struct Obligation {
     pub state: ObligationState,
     /// One reason why it was not tested, followed by the next step. It is empty if it was tested.
     pub reason: String,
+    /// False if further seeds cannot be expected to test it.
+    #[serde(skip)]
+    pub may_be_chance: bool,
 }
 
 impl Obligation {
@@ -40,6 +43,7 @@ impl Obligation {
             name: name.to_string(),
             state,
             reason: shortfall.unwrap_or_default(),
+            may_be_chance: true,
         }
     }
 

@@ -115,7 +115,7 @@ impl Sweep {
             }
         }
         if is_enforced {
-            let messages = describe_open(self.assertion_obligations(), self.runs());
+            let messages = describe_open(self.common_obligations(), self.runs());
             all.extend(messages.map(|message| problem(None, "untested", message)));
         }
         all

@@ -7,12 +7,12 @@ use crate::{
     plain::{count, one_line},
     requests::Endpoints,
     result::RunResult,
-    result::claims::{LATENESS, SKIPS},
+    result::claims::LATENESS,
     seed::Seed,
 };
 use serde_json::{Value, json};
 use squall_collections::Collect;
-use squall_history::{NodeId, list_nodes};
+use squall_history::{NodeId, Remedy, claims::SKIPPED};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The label of the remark on pairs and cuts.
@@ -65,6 +65,17 @@ impl Endpoints {
     }
 }
 
+/// Returns the remark that lists these omissions, if there are any.
+fn unchecked_remark(reasons: Vec<String>) -> Option<Remark> {
+    let mut lines = reasons.iter().map(|reason| one_line(reason, LIST_MAX));
+    Some(Remark {
+        label: "unchecked",
+        text: lines.next()?,
+        details: lines.collect(),
+        is_limit: true,
+    })
+}
+
 /// The runs in which one thing was late.
 #[derive(Clone, Debug)]
 struct LateRuns {
@@ -94,13 +105,16 @@ pub(crate) struct Basis {
 }
 
 impl Basis {
-    /// Returns the remarks on a single run. A violation needs none.
+    /// Returns the remarks on a single run. For a violation, they only name the refused calls, since
+    /// the failing code may never run on Linux.
     pub(crate) fn remarks_on(result: &RunResult) -> Vec<Remark> {
         let mut basis = Basis::default();
-        if result.verdict != RunStatus::Invalid {
-            basis.add(&Seed::of(&result.seed), result);
+        if result.verdict == RunStatus::Invalid {
+            let refusals = result.refusals().map(|omission| omission.reason);
+            return Vec::from_iter(unchecked_remark(refusals.collect()));
         }
-        basis.remarks(true)
+        basis.add(&Seed::of(&result.seed), result);
+        basis.remarks(true, &|_| false)
     }
 
     pub(crate) fn add(&mut self, seed: &Seed, result: &RunResult) {
@@ -187,10 +201,11 @@ impl Basis {
         })
     }
 
-    fn skipped_test_remark(&self) -> Option<Remark> {
+    fn skipped_test_remark(&self, lists: &dyn Fn(&str) -> bool) -> Option<Remark> {
         let mut all = self.skipped_tests.iter().flat_map(|(command, tests)| {
             tests
                 .iter()
+                .filter(|test| !lists(&format!("{SKIPPED}{test}")))
                 .map(move |test| one_line(&format!("{test} in `{command}`"), EXAMPLE_MAX))
         });
         let first = Vec::from_iter(all.by_ref().take(SKIPPED_MAX)).join(", ");
@@ -207,22 +222,21 @@ impl Basis {
         })
     }
 
-    fn skip_remark(&self, is_single_run: bool) -> Option<Remark> {
-        let describe = |skip: &crate::result::claims::Skip| {
-            let runs = count(self.account.claims.get(skip.event)?.untested, "valid run");
-            Some(if is_single_run {
-                format!("{} ({})", skip.check, skip.reason)
-            } else {
-                format!("{} in {runs} ({})", skip.check, skip.reason)
-            })
-        };
-        let parts = Vec::from_iter(SKIPS.iter().filter_map(describe));
-        (!parts.is_empty()).then(|| Remark {
-            label: "unchecked",
-            text: parts.join("; "),
-            details: vec![],
-            is_limit: true,
-        })
+    /// Describes the omissions of the runs, except those that the report `lists` elsewhere.
+    fn omission_remark(&self, is_single_run: bool, lists: &dyn Fn(&str) -> bool) -> Option<Remark> {
+        let mut parts = Vec::new();
+        for (name, runs) in &self.account.claims {
+            let is_omitted = !matches!(runs.remedy, None | Some(Remedy::Tested));
+            let is_listed = lists(name) || name.starts_with(SKIPPED);
+            if let Some((_, reason)) = runs.example.as_ref().filter(|_| is_omitted && !is_listed) {
+                parts.push(if is_single_run {
+                    reason.clone()
+                } else {
+                    format!("in {}, {reason}", count(runs.untested, "valid run"))
+                });
+            }
+        }
+        unchecked_remark(parts)
     }
 
     fn lateness_remark(&self) -> Option<Remark> {
@@ -235,7 +249,7 @@ impl Basis {
         })
     }
 
-    fn remarks(&self, is_single_run: bool) -> Vec<Remark> {
+    fn remarks(&self, is_single_run: bool, lists: &dyn Fn(&str) -> bool) -> Vec<Remark> {
         let late = self.late.iter().map(|(late, all)| {
             let slowest = late.describe(all.longest_s);
             let (runs, seed) = (count(all.runs, "valid run"), &all.seed);
@@ -252,30 +266,21 @@ impl Basis {
             }
         });
         let tests = self.test_remark(is_single_run);
-        let tolerance = self.untolerated_loss.as_ref().map(|lost| Remark {
-            label: "tolerance",
-            text: format!(
-                "without {}, no write succeeded by the deadline even in a run without faults (state \
-                 `failover` if it takes longer, or `tolerates` if that is by design)",
-                list_nodes(lost)
-            ),
-            details: vec![],
-            is_limit: true,
-        });
         let all = tests
             .into_iter()
-            .chain(self.skipped_test_remark())
+            .chain(self.skipped_test_remark(lists))
             .chain(self.endpoints.remark())
             .chain(self.doubt_remarks())
-            .chain(late)
-            .chain(tolerance);
+            .chain(late);
         let all = all.chain(self.lateness_remark());
-        all.chain(self.skip_remark(is_single_run)).collect()
+        all.chain(self.omission_remark(is_single_run, lists))
+            .collect()
     }
 
-    /// Returns the remarks on the runs of one scenario of a sweep.
-    pub(crate) fn sweep_remarks(&self) -> Vec<Remark> {
-        self.remarks(false)
+    /// Returns the remarks on the runs of one scenario of a sweep, whose report `lists` some claims
+    /// elsewhere.
+    pub(crate) fn sweep_remarks(&self, lists: &dyn Fn(&str) -> bool) -> Vec<Remark> {
+        self.remarks(false, lists)
     }
 
     /// Adds the keys `tests`, `skipped_tests`, `endpoints`, `late` and `untolerated_loss` to a scenario's object, if they apply.

@@ -4,6 +4,7 @@ use super::*;
 use crate::{CanaryResult, Format, result::RunFinding};
 use serde_json::Value;
 use squall_history::OpCounts;
+use squall_history::{Omission, Remedy};
 
 /// Renders the sweep in the named format.
 fn render(format: &str, sweep: &Sweep) -> String {
@@ -699,17 +700,42 @@ fn a_fault_that_only_failing_runs_have_is_named() {
 }
 
 #[test]
-fn a_warning_is_shown_although_the_sweep_passes() {
-    let mut sweep = sweep(vec![RunResult {
-        events: [("no-peer-messages".to_string(), 1)].into(),
-        ..record("s", "1", RunStatus::Valid, "")
-    }]);
-    sweep.context.strict = true;
+fn a_refused_call_is_named_even_if_it_is_no_obligation() {
+    let mut result = record("s", "1", RunStatus::Valid, "");
+    result.omit(Omission::lasting("refused/X", "Squall does not provide X"));
+    let sweep = sweep(vec![result]);
     for format in ["text", "markdown", "github", "html"] {
-        assert!(
-            sweep.passed()
-                && render(format, &sweep).contains("in 1 run, the nodes exchanged no messages"),
-            "{format}"
-        );
+        let report = render(format, &sweep);
+        assert!(report.contains("Squall does not provide X"), "{report}");
+    }
+}
+
+#[test]
+fn only_its_remedy_makes_up_for_an_omission() {
+    let run = |seed: &str, omitted: Option<&Remedy>, is_candidate: bool| {
+        let mut result = record("s", seed, RunStatus::Valid, "");
+        if let Some(remedy) = omitted {
+            result.omit(Omission::new("gap", "it was left out", remedy.clone()));
+        }
+        if is_candidate {
+            result.hold_claim("claim");
+            result.hold_claim("gap");
+            result.events.insert("event".to_string(), 1);
+        }
+        result.require_omissions(false);
+        result
+    };
+    // The columns say whether a run without the omission closes it, if that is a candidate or not.
+    for (remedy, by_candidate, by_other) in [
+        (Remedy::Tested, true, false),
+        (Remedy::AnyRun, true, true),
+        (Remedy::RunThatTests("claim".into()), true, false),
+        (Remedy::RunWithEvent("event".into()), true, false),
+        (Remedy::None, false, false),
+    ] {
+        let passes = |other| sweep(vec![run("1", Some(&remedy), true), other]).passed();
+        assert_eq!(passes(run("2", None, true)), by_candidate, "{remedy:?}");
+        assert_eq!(passes(run("2", None, false)), by_other, "{remedy:?}");
+        assert!(!passes(run("2", Some(&remedy), true)), "{remedy:?}");
     }
 }

@@ -36,3 +36,7 @@ pub const UNGUIDED_EVERY: u64 = 5;
 /// The significance level: a finding counts as resolved once the probability that it is absent by
 /// mere chance falls below this value.
 pub(crate) const RESOLVED_SIGNIFICANCE: f64 = 0.05;
+
+/// The number of runs that must all have omitted a check before chance no longer explains it. A check
+/// that three runs in ten can make is then missed about once in 1,250 sweeps.
+pub(crate) const RUNS_OF_TYPICAL_OMISSION: u64 = 20;

@@ -109,8 +109,12 @@ arguments! {
         /// the longest time that the service normally needs to resume after losing a node. Random
         /// outages and default deadlines scale with it
         failover: Option<Duration>,
-        /// the number of nodes, of each role if there are roles, that may fail permanently
-        tolerates: Tolerance = Tolerance::Minority,
+        /// the number of nodes, of each role if there are roles, that may fail permanently. If
+        /// omitted, a minority is assumed
+        tolerates: Option<Tolerance>,
+        /// the open obligations that every scenario of this system accepts, such as a refused call
+        /// or a skipped test, by the names that a report gives
+        allow_untested: List<Text>,
         /// the format of the bytes on all connections, which determines what `corrupt` does
         framing: Framing = Framing::Opaque,
         /// the kinds of fault that the service is not meant to survive
@@ -164,6 +168,16 @@ arguments! {
     }
 }
 
+fn check_accepted_gaps(document: &Document, check: &mut Check<'_>) {
+    let mut names = document.allow_untested.0.iter().map(|name| &name.0);
+    if let Some(name) = names.find(|name| !squall_history::claims::is_of_system(name)) {
+        let name = squall_input::excerpt(name);
+        let message = format!("a system file cannot accept the gap `{name}`");
+        let help = "use the name that the report gives, or accept it in the scenario";
+        check.error("allow_untested", message).help = Some(help.to_string());
+    }
+}
+
 fn check_workload_options(document: &Document, check: &mut Check<'_>) {
     for workload in WorkloadSpec::all() {
         if document.workload_options.of(workload).is_some()
@@ -182,6 +196,7 @@ fn check(document: &Document, check: &mut Check<'_>) {
     check_command_images(document, check);
     check_published_ports(document, check);
     check_workload_options(document, check);
+    check_accepted_gaps(document, check);
     if let Some(membership) = &document.membership {
         membership.check_roles(&document.kinds(), document.protocol.is_native(), check);
     }
@@ -484,6 +499,9 @@ impl Document {
     pub fn hash(&self) -> String {
         let mut document = self.clone();
         (document.about, document.install, document.compose) = (None, None, None);
+        document.allow_untested.0.clear();
+        // The default gives the same runs, whether it is stated or not.
+        document.tolerates.take_if(|it| *it == Tolerance::Minority);
         document.ports.remove_defaults();
         if let Some(test) = &mut document.test {
             test.project.0.clear();

@@ -6,7 +6,7 @@ use crate::{
     lab::{change::Change, executor::stop, further_runs::append},
 };
 use squall_history::{Incident, IncidentKind, NodeId, Notice, Party};
-use squall_judge::{CURABLE, LOST_TOLERANCE};
+use squall_judge::{CURABLE, LOST_TOLERANCE, NOT_TOLERATED};
 use squall_run::{Run, has_reached_work_limit};
 use squall_scenario::Plan;
 
@@ -30,7 +30,7 @@ pub(crate) fn follow_up(
         "the level of errors",
         error_control::decide(plan, run, systems),
     )];
-    if matters(LOST_TOLERANCE) {
+    if matters(LOST_TOLERANCE) || matters(NOT_TOLERATED) {
         results.push((
             "the loss of a node",
             loss_control::decide(plan, change, run, systems),

@@ -92,10 +92,24 @@ pub(crate) fn decide(
     let known = |loss: &Loss| systems.memo().take_loss(&run.digest, loss);
     let own = steps(&run.history).collect();
     let concluded = conclude_all(plan, change, own, known, systems)?;
-    let notice = |LossTrial { loss, step }| Notice::Loss { loss, step };
+    let notice = |LossTrial { loss, step }| match step {
+        LossStep::NotTolerated if is_promised(plan, &loss) => {
+            let step = LossStep::Disproved;
+            Notice::Loss { loss, step }
+        }
+        _ => Notice::Loss { loss, step },
+    };
     further_runs::append(run, concluded.steps.into_iter().map(notice).collect());
     run.cpu += concluded.cpu;
     concluded.result
+}
+
+/// Returns whether the user has stated that writes survive `loss`. Commands cannot disprove that,
+/// because they may know only the address of a lost node.
+fn is_promised(plan: &Plan, loss: &Loss) -> bool {
+    let binary = plan.profile().binary.as_ref();
+    let has_only_commands = binary.is_some_and(|system| system.allows_no_workload);
+    !has_only_commands && plan.states_tolerance_of(loss.lost[0], plan.nodes())
 }
 
 /// The conclusions about the stalled trials of one run, up to the first violation.

@@ -55,6 +55,7 @@ mod shard;
 mod shrinking;
 pub(crate) mod stored;
 mod test_facts;
+mod twins;
 mod usage;
 
 pub use error::SweepError;

@@ -96,7 +96,7 @@ fn as_state(notice: &Notice) -> Option<EntryKind> {
         Notice::Errors(level) if level.is_control => return None,
         Notice::Compared(_)
         | Notice::Cured { .. }
-        | Notice::Unchecked { .. }
+        | Notice::Unchecked(_)
         | Notice::ClientAbsent { .. } => return None,
         Notice::TooSlow { .. } => return None,
         // These repeat or annotate other entries, and reading the output does not change a run.

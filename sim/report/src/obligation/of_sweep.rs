@@ -8,12 +8,13 @@ use crate::{
     plain::{count, flat},
     result::{RunResult, claims::ClaimResult},
     tally::ScenarioTally,
-    thresholds::{EMPTY_RUNS_PER_TESTED, RUNS_OF_EMPTY_SHARD},
+    thresholds::{EMPTY_RUNS_PER_TESTED, RUNS_OF_EMPTY_SHARD, RUNS_OF_TYPICAL_OMISSION},
 };
 use serde_json::{Value, json};
+use squall_history::Remedy;
 use squall_history::claims::{
-    ASSERTION, CRASH_POINTS, CUTS, FAULTS, HEALTH_SKIPPED, INVARIANT, MOST_RUNS, OPERATION,
-    RESPONSES, RequestUse, UNDECIDED, WRITES,
+    ASSERTION, CRASH_POINTS, CUTS, FAULTS, INVARIANT, MOST_RUNS, OPERATION, RESPONSES, RequestUse,
+    UNDECIDED, WRITES,
 };
 use squall_judge::NEVER_RESPONDED;
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,6 +29,7 @@ struct ClaimLine<'s> {
     /// The reason why no run has tested it, if none has.
     shortfall: Option<String>,
     is_required: bool,
+    may_be_chance: bool,
     /// The use of the requests to the endpoint with this name.
     request: Option<&'s RequestUse>,
 }
@@ -41,14 +43,17 @@ impl ClaimLine<'_> {
             tested_runs: 0,
             shortfall: Some(reason),
             is_required: true,
+            may_be_chance: true,
             request: None,
         }
     }
 
     fn obligation(&self, tally: &ScenarioTally) -> Option<Obligation> {
-        let is_accepted = tally.account.accepted.contains(&self.name);
-        (self.is_required || is_accepted)
-            .then(|| Obligation::new(&self.name, self.shortfall.clone(), is_accepted))
+        let is_accepted = tally.account.accepts(&self.name);
+        (self.is_required || is_accepted).then(|| Obligation {
+            may_be_chance: self.may_be_chance,
+            ..Obligation::new(&self.name, self.shortfall.clone(), is_accepted)
+        })
     }
 }
 
@@ -94,8 +99,13 @@ fn missed_work(tally: &ScenarioTally) -> Vec<ClaimLine<'static>> {
         all.push(ClaimLine::missed(RESPONSES, reason.to_string()));
     }
     // A command has a claim of its own.
-    let failing = failing_operations(&tally.kinds);
-    for (verb, attempts) in failing.filter(|(verb, _)| !is_command(verb)) {
+    let mut failing = BTreeMap::from_iter(failing_operations(&tally.kinds));
+    // A typo in a request makes it fail, however rarely it is sent.
+    if tally.account.has_system_file {
+        let kinds = tally.kinds.iter().filter(|(_, ops)| ops.ok == 0);
+        failing.extend(kinds.map(|(verb, ops)| (verb.as_str(), ops.fail + ops.info)));
+    }
+    for (verb, attempts) in failing.into_iter().filter(|(verb, _)| !is_command(verb)) {
         let reason = format!(
             "none of {attempts} attempts succeeded. Check that the service supports that operation"
         );
@@ -131,6 +141,9 @@ impl Sweep {
         let line = |name: &str| {
             let runs = claims.get(name).cloned().unwrap_or_default();
             let request = requests.and_then(|account| account.endpoints.get(name));
+            let is_excused = !matches!(runs.remedy, None | Some(Remedy::Tested | Remedy::None));
+            let is_typical = is_excused && runs.untested >= RUNS_OF_TYPICAL_OMISSION;
+            let tested_runs = tally.account.tested_runs(&runs);
             let is_required = match request {
                 Some(RequestUse::Untested(_)) => true,
                 // Otherwise the sweep is a sample of the seeds, and another would test it.
@@ -138,7 +151,8 @@ impl Sweep {
                 Some(RequestUse::Rejected) => is_strict,
                 // Each endpoint then has its own claim.
                 _ if name == CUTS && has_all_runs => false,
-                _ if name == HEALTH_SKIPPED => !is_plan && runs.untested == tally.len() as u64,
+                // No other run of a plan can make up for an excused check.
+                _ if is_plan && is_excused => false,
                 // Only some scenarios cause the lines of an optional invariant.
                 _ if is_strict && name.starts_with(INVARIANT) => {
                     runs.is_required || !self.has_tested_anywhere(name)
@@ -147,10 +161,15 @@ impl Sweep {
             };
             ClaimLine {
                 name: name.to_string(),
-                result: runs.result(),
-                tested_runs: runs.tested(),
-                shortfall: (runs.tested() == 0).then(|| reason_of(name, &runs, request)),
+                result: match runs.result() {
+                    ClaimResult::Violated => ClaimResult::Violated,
+                    _ if tested_runs > 0 => ClaimResult::Held,
+                    _ => ClaimResult::NotTested,
+                },
+                tested_runs,
+                shortfall: (tested_runs == 0).then(|| reason_of(name, &runs, request)),
                 is_required,
+                may_be_chance: !runs.is_lasting() && !is_typical,
                 request,
             }
         };
@@ -212,9 +231,25 @@ impl Sweep {
         reason.filter(|_| tally.empty_runs() == tally.len() && !may_be_chance)
     }
 
+    /// Returns the obligations that belong to no single scenario.
+    pub fn common_obligations(&self) -> Vec<Obligation> {
+        let omitted = self.context.omissions.iter().map(|omission| {
+            let is_accepted = self.is_accepted_anywhere(&omission.name);
+            Obligation {
+                may_be_chance: false,
+                ..Obligation::new(&omission.name, Some(flat(&omission.reason)), is_accepted)
+            }
+        });
+        omitted.chain(self.assertion_obligations()).collect()
+    }
+
+    fn is_accepted_anywhere(&self, name: &str) -> bool {
+        self.tallies().any(|tally| tally.account.accepts(name))
+    }
+
     /// Returns the obligations that `--strict` adds for the assertions that no run has satisfied. One
     /// message is one obligation in all scenarios.
-    pub fn assertion_obligations(&self) -> Vec<Obligation> {
+    fn assertion_obligations(&self) -> Vec<Obligation> {
         let properties = self.assertions.properties.iter();
         let missed = properties.filter_map(|(message, property)| {
             let reason = match Shortfall::of(property.0).filter(|_| self.context.strict)? {
@@ -232,8 +267,7 @@ impl Sweep {
                 location => format!("at {}, {reason}", flat(location)),
             };
             let name = format!("{ASSERTION}{message}");
-            let mut tallies = self.tallies();
-            let is_accepted = tallies.any(|tally| tally.account.accepted.contains(&name));
+            let is_accepted = self.is_accepted_anywhere(&name);
             Some(Obligation::new(&name, Some(reason), is_accepted))
         });
         missed.collect()
@@ -245,7 +279,7 @@ impl Sweep {
             .selected
             .iter()
             .flat_map(|selected| self.obligations(selected));
-        own.chain(self.assertion_obligations())
+        own.chain(self.common_obligations())
             .any(|obligation| obligation.is_open())
     }
 
@@ -279,7 +313,7 @@ impl Sweep {
                     "reason": line.shortfall,
                     "covered_by": covering,
                     "required": line.is_required,
-                    "accepted": tally.account.accepted.contains(&line.name),
+                    "accepted": tally.account.accepts(&line.name),
                     "tested_runs": line.tested_runs,
                 }));
             }

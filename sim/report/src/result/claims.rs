@@ -10,8 +10,8 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{
-    Agreement, Entry, InvariantState, Subject,
-    claims::{CUTS, FAULTS, HEALTH_SKIPPED, INVARIANT, RACES, UNDECIDED, UNSEEN_RESTARTS_UNTESTED},
+    Agreement, Entry, InvariantState, Remedy, Subject,
+    claims::{CUTS, FAULTS, INVARIANT, RACES, REFUSED, REGRESSIONS, SKIPPED, UNDECIDED, accepts},
     resent,
 };
 use squall_judge::FAULTS_UNNOTICED;
@@ -19,84 +19,6 @@ use std::collections::BTreeMap;
 
 /// The claim that a test of `squall test` passes however late one of its threads is.
 pub const LATENESS: &str = "late";
-
-/// A check that a run can omit.
-pub(crate) struct Skip {
-    /// The event that marks the omission, which is also the name of the claim.
-    pub(crate) event: &'static str,
-    pub(crate) check: &'static str,
-    pub(crate) reason: &'static str,
-}
-
-const fn skip(event: &'static str, check: &'static str, reason: &'static str) -> Skip {
-    Skip {
-        event,
-        check,
-        reason,
-    }
-}
-
-pub(crate) const SKIPS: [Skip; 9] = [
-    skip(
-        "faults-not-held",
-        "progress between faults",
-        "a script, pinned clients or an admin step",
-    ),
-    skip(
-        "error-level-skipped",
-        "the level of errors",
-        "a member was down or damaged",
-    ),
-    skip(
-        "disk-recovery-untested",
-        "recovery from a disk error",
-        "a read-only file system needed a restart; `disk: { journaled_names: false }` keeps it writable",
-    ),
-    skip(
-        "loss-skipped-for-members",
-        "the loss of a node",
-        "members were changing, missing or behind",
-    ),
-    skip(
-        "loss-skipped-for-writes",
-        "the loss of a node",
-        "no write or command could be repeated",
-    ),
-    skip(
-        UNSEEN_RESTARTS_UNTESTED,
-        "durability",
-        "no test passed across an unseen restart; vary `after_responses`",
-    ),
-    skip(
-        "volume-without-faults",
-        "disk faults on a shared volume",
-        "they reach at most one writer; mount it read-only where a node only reads",
-    ),
-    skip(
-        HEALTH_SKIPPED,
-        "health after the faults",
-        "a check failed while a member was down or damaged",
-    ),
-    skip(
-        "isolation-untested",
-        "isolation",
-        "no committed transaction had two steps; give `list-append` a client program and `max_steps: 4`",
-    ),
-];
-
-/// The events that cast doubt on a custom service, each with the claim's reason.
-pub(crate) const WARNINGS: [(&str, &str); 2] = [
-    (
-        "restart-without-disk-read",
-        "a restarted node never read its disk. Statics and thread-locals survive a simulated \
-         restart, so the durability of state stored in such variables was not tested.",
-    ),
-    (
-        "no-peer-messages",
-        "the nodes exchanged no messages. All nodes share statics and thread-locals, so the \
-         replication of state stored in such variables was not tested.",
-    ),
-];
 
 /// The reason for a fault of links or disks that has obstructed nothing.
 pub const UNNOTICED: &str = "nothing used the links, disks or DNS responses that were affected. Check the target and the time";
@@ -127,18 +49,32 @@ pub(crate) struct Claim {
         skip_serializing_if = "std::ops::Not::not"
     )]
     pub(crate) is_required: bool,
+    /// If the run has reported an [omission](squall_history::Omission), what makes up for that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) remedy: Option<Remedy>,
 }
 
 /// The claims of a run, by name.
 pub(crate) type Claims = BTreeMap<String, Claim>;
 
 impl Claim {
-    fn untested(reason: impl Into<String>) -> Claim {
+    pub(super) fn untested(reason: impl Into<String>) -> Claim {
         Claim {
             result: ClaimResult::NotTested,
             reason: reason.into(),
             is_required: false,
+            remedy: None,
         }
+    }
+
+    /// Returns whether it is an omission that no other run can make up for.
+    pub(crate) fn is_lasting(&self) -> bool {
+        self.remedy == Some(Remedy::None)
+    }
+
+    /// Returns whether it is an omission that is open only if it is typical of its scenario.
+    fn is_excused(&self) -> bool {
+        !matches!(self.remedy, None | Some(Remedy::Tested | Remedy::None))
     }
 
     /// Returns a claim for which a check has reached `verdict`.
@@ -214,16 +150,23 @@ impl RunResult {
             found.extend(Claim::checked(*verdict).map(|claim| (checker.clone(), claim)));
         }
         found.extend(self.claim_on_faults().map(|it| (FAULTS.to_string(), it)));
-        let skips = SKIPS.iter().map(|skip| (skip.event, skip.reason));
-        for (event, reason) in skips.chain(WARNINGS) {
-            if self.events.contains_key(event) {
-                found.push((event.to_string(), Claim::untested(reason)));
+        for (name, claim) in found {
+            self.set_claim(&name, claim);
+        }
+        self.derive_omissions();
+    }
+
+    /// Replaces the claim `name`, which stays required. Only a violation replaces a lasting omission.
+    pub(super) fn set_claim(&mut self, name: &str, mut claim: Claim) {
+        if let Some(earlier) = self.claims.get(name) {
+            let outranks = earlier.is_lasting()
+                || (claim.is_lasting() && earlier.result == ClaimResult::Violated);
+            if outranks && claim.result != ClaimResult::Violated {
+                return;
             }
+            claim.is_required = earlier.is_required;
         }
-        for (name, mut claim) in found {
-            claim.is_required = self.claims.get(&name).is_some_and(|it| it.is_required);
-            self.claims.insert(name, claim);
-        }
+        self.claims.insert(name.to_string(), claim);
     }
 
     fn claim_on_faults(&self) -> Option<Claim> {
@@ -257,8 +200,16 @@ impl RunResult {
 
     /// Records that the run has not tested the claim `name`, and does not require it.
     pub fn note_gap(&mut self, name: &str, reason: String) {
-        self.claims
-            .insert(name.to_string(), Claim::untested(reason));
+        // An omission stays one, but now only evidence for the claim makes up for it.
+        let remedy = self
+            .claims
+            .get(name)
+            .and_then(|claim| claim.remedy.as_ref());
+        let claim = Claim {
+            remedy: remedy.map(|_| Remedy::Tested),
+            ..Claim::untested(reason)
+        };
+        self.set_claim(name, claim);
     }
 
     /// Records that the run has tested the claim `name`, unless it already has an entry for it.
@@ -287,15 +238,22 @@ impl RunResult {
         claim.is_some_and(|it| it.result != ClaimResult::NotTested)
     }
 
-    /// Returns the names of the claims that the run requires.
+    /// Returns the names of the claims that the run requires of itself.
     pub fn required_claims(&self) -> impl Iterator<Item = &str> {
-        let required = self.claims.iter().filter(|(_, claim)| claim.is_required);
+        let required = self
+            .claims
+            .iter()
+            .filter(|(_, claim)| claim.is_required && !claim.is_excused());
         required.map(|(name, _)| name.as_str())
     }
 
     /// Describes the claim `name` if the run has not tested it, unless that is accepted.
     pub fn describe_gap(&self, name: &str) -> Option<String> {
-        let is_accepted = || self.accepted_gaps.iter().any(|accepted| accepted == name);
+        let is_accepted = || {
+            self.accepted_gaps
+                .iter()
+                .any(|accepted| accepts(accepted, name))
+        };
         let claim = self.claims.get(name)?;
         let reason = Some(&*claim.reason).filter(|reason| !reason.is_empty());
         let reason = reason.unwrap_or("this seed did not draw it");
@@ -317,7 +275,17 @@ pub fn describe_gap(names: &[String], runs: &str, reason: &str) -> String {
     let mut values = Vec::from_iter(listed.iter().map(|name| yaml_item(name)));
     values.extend((listed.len() < names.len()).then(|| "...".to_string()));
     let values = values.join(", ");
-    format!("{gap}. To accept that, add `allow_untested: [{values}]` to the scenario")
+    let is_of_program = |name: &String| {
+        [REFUSED, SKIPPED, REGRESSIONS]
+            .iter()
+            .any(|start| name.starts_with(start))
+    };
+    let file = if names.iter().all(is_of_program) {
+        "system file"
+    } else {
+        "scenario"
+    };
+    format!("{gap}. To accept that, add `allow_untested: [{values}]` to the {file}")
 }
 
 /// Returns `name` as an item of a YAML list.

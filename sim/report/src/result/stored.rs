@@ -104,6 +104,9 @@ pub(super) fn upgrade(result: &mut RunResult) {
     if result.claims.is_empty() {
         result.settle_claims();
     }
+    if result.claims.values().all(|claim| claim.remedy.is_none()) {
+        result.upgrade_omissions();
+    }
     if result.format >= FIRST_FORMAT_WITH_CANARY {
         result.format = result.format.max(RECORD_FORMAT);
     }

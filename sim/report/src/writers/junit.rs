@@ -170,7 +170,7 @@ fn empty_case(sweep: &Sweep, scenario: &str) -> Option<TestCase> {
 fn gap_cases(sweep: &Sweep, scenario: &str) -> Vec<TestCase> {
     let account = &sweep.tally(scenario).account;
     let open = account.claims.iter().filter(|(name, runs)| {
-        runs.tested() == 0 && (*name == LATENESS || account.accepted.contains(*name))
+        account.tested_runs(runs) == 0 && (*name == LATENESS || account.accepts(name))
     });
     let cases = open.filter_map(|(name, runs)| {
         let mut status = TestCaseStatus::skipped();

@@ -23,7 +23,11 @@ impl SkippedTests {
     pub(crate) fn take(&mut self) -> BTreeMap<String, Vec<String>> {
         let mut all = std::mem::take(&mut self.0);
         all.retain(|_, tests| !tests.is_empty());
-        all.values_mut().for_each(|tests| tests.truncate(NAMES_MAX));
+        for tests in all.values_mut().filter(|tests| tests.len() > NAMES_MAX) {
+            // Accepting the named tests must not accept the others.
+            tests.truncate(NAMES_MAX);
+            tests.push("further tests".to_string());
+        }
         all
     }
 }

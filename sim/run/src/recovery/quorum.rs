@@ -304,8 +304,8 @@ impl QuorumMonitor {
         }
         let reason = self.faults().exemptions.explain(property.within);
         if let Some(reason) = reason {
-            let checker = "quorum-writes".to_string();
-            context.record(Notice::Unchecked { checker, reason }.into());
+            let omission = squall_history::Omission::in_run("quorum-writes", reason);
+            context.record(Notice::Unchecked(omission).into());
         }
     }
 

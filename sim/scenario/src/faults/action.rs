@@ -81,6 +81,7 @@ impl Kind for Action {
     fn facts(&self) -> FaultFacts {
         FaultFacts {
             is_incomplete: self.target.is_none(),
+            action: Some(self.name.0.clone()),
             ..FaultFacts::default()
         }
     }

@@ -17,6 +17,8 @@ pub struct FaultFacts {
     pub(crate) is_incomplete: bool,
     /// The process to which the fault is limited on each of its nodes, if any.
     pub process: Option<ProcessScope>,
+    /// The name of the system file's action that the fault runs, if it runs one.
+    pub(crate) action: Option<String>,
     /// The event that ends the fault early, if any.
     pub until: Option<Event>,
     /// The operations that the fault sends through its target, if it does.

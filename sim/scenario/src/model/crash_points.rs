@@ -164,6 +164,9 @@ pub(crate) struct PointList {
     pub(crate) recovery: Duration,
     /// The points by their index. A worker receives only the one that it needs.
     pub(crate) points: BTreeMap<u64, Point>,
+    /// The reason why points may be missing, if there is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) gap: Option<String>,
     /// The probes that broke the service.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) failed_probes: Vec<super::calibration::FailedProbe>,
@@ -183,6 +186,7 @@ impl PointList {
         PointList {
             points: point.into_iter().collect(),
             names: self.names.clone(),
+            gap: self.gap.clone(),
             failed_probes: Vec::new(),
             ..*self
         }

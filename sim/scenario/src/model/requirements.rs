@@ -1,9 +1,11 @@
 //! Derives from a scenario and its system file what a sweep must test.
 //!
 //! **Architecture Invariant:** the functions here destructure each type of the input without `..`, so a
-//! new key does not compile until it has a requirement, or a reason to have none.
+//! new key does not compile until it has a requirement, or a reason to have none. The test
+//! `cli/tests/obligations/corrupted_keys.rs` checks those reasons.
 
 mod acceptance;
+mod drawn;
 
 pub(super) use acceptance::check;
 
@@ -24,8 +26,8 @@ use crate::{
     vocabulary::BinarySystem,
 };
 use squall_history::{
-    CommandOp, Event,
-    claims::{CUTS, FAULTS, INVARIANT, RACES},
+    CommandOp, Event, Omission,
+    claims::{CRASH_POINTS, CUTS, FAULTS, INVARIANT, RACES, UNSEEN_RESTARTS},
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -61,6 +63,8 @@ pub enum Evidence {
     },
     /// A step without a fault is performed.
     Step,
+    /// A fault that uses an action, or a pattern for processes, takes effect.
+    Drawn,
     /// An event occurs.
     Event(Event),
     /// A run with this value of a parameter has a verdict.
@@ -89,13 +93,25 @@ impl Scenario {
     /// A canary has only its planted bug to find, and `squall test` keeps its own account. A generated
     /// plan has inherited its keys from a scenario whose other seeds may test them.
     pub fn requirements(&self) -> Vec<Requirement> {
+        if self.has_obligations() {
+            self.written_requirements()
+        } else {
+            vec![]
+        }
+    }
+
+    /// Returns whether a sweep of this scenario must test its [requirements](Self::requirements), and
+    /// make up for what its runs omit.
+    pub fn has_obligations(&self) -> bool {
         let is_generated =
             self.world_seed.is_some() && (self.seed.is_some() || self.regression.is_some());
-        if self.expect != Expect::Valid || self.runs_test() || is_generated {
-            vec![]
-        } else {
-            self.written_requirements()
-        }
+        self.expect == Expect::Valid && !self.runs_test() && !is_generated
+    }
+
+    /// Returns what the probes have had to leave out.
+    pub fn omissions(&self) -> Vec<Omission> {
+        let reasons = self.crash_list.iter().flat_map(|list| &list.gap);
+        Vec::from_iter(reasons.map(|reason| Omission::lasting(CRASH_POINTS, reason)))
     }
 
     fn written_requirements(&self) -> Vec<Requirement> {
@@ -134,6 +150,7 @@ impl Scenario {
             }
         }
         all.extend(self.drawn_values(swarm.as_ref(), swarm_shape));
+        all.extend(self.drawn_names());
         for requirement in self.deployment_requirements() {
             if all.iter().all(|other| other.name != requirement.name) {
                 all.push(requirement);
@@ -166,13 +183,14 @@ impl Scenario {
             params,
             // `deployment_requirements` covers this.
             addresses: _,
+            // `drawn_names` covers this.
+            processes: _,
             // The rest of what a swarm draws is only counted.
             feedback: _,
             aimed: _,
             short_runs: _,
             fault_free: _,
             conditions: _,
-            processes: _,
         } = shape;
         let profile = self.profile();
         let allowed = profile.allowed_params();
@@ -230,15 +248,18 @@ impl Scenario {
             // `drawn_values` covers these.
             params: _,
             param_overrides: _,
-            // Every run has the setup steps and the checks, and an action is a fault.
+            // Every run has the setup steps and the checks. `drawn_names` covers the actions, and
             // `deployment_requirements` covers those of `membership`.
             commands: _,
+            // This accepts requirements.
+            allow_untested: _,
             // These describe the system, and request nothing.
             name: _,
             service: _,
             unsupported_faults: _,
             opt_in_faults: _,
             unsupported_workloads: _,
+            numeric_workloads: _,
             all_workloads: _,
             workload_defaults: _,
             workload_of: _,
@@ -411,7 +432,7 @@ impl Spec {
             let kind = scheduled.fault.kind();
             match &scheduled.id {
                 Some(id) => self.origins.get(id).unwrap_or(id).clone(),
-                None if is_unseen(scheduled) => "unseen-restarts".to_string(),
+                None if is_unseen(scheduled) => UNSEEN_RESTARTS.to_string(),
                 None if totals[kind] == 1 && !is_id(kind) => kind.to_string(),
                 None => {
                     let number = numbers.entry(kind).or_default();

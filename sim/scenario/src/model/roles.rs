@@ -206,6 +206,16 @@ impl Spec {
         }
     }
 
+    /// Returns false if the [tolerance of](Self::tolerance_of) `node` is only the default.
+    pub fn states_tolerance_of(&self, node: NodeId, size: u32) -> bool {
+        let roles = self.roles(size);
+        let own = roles.iter().find(|group| group.nodes.contains(&node));
+        // A number that covers a whole role is replaced by one that the user has not written.
+        let is_applied = self.tolerance_of(node, size).tolerance == self.profile.tolerance;
+        (self.profile.states_tolerance && is_applied)
+            || own.is_some_and(|group| self.profile.role_tolerance.contains_key(&group.role.name))
+    }
+
     /// Returns the node that all clients are pinned to, if its role may not serve clients.
     pub(crate) fn unreachable_sticky_node(&self) -> Option<NodeId> {
         let binary = self.profile.binary.as_ref()?;

@@ -55,7 +55,6 @@ pub(super) fn list(scenario: &Scenario, run: &mut Runner<'_>) -> Noted<PointList
         .unwrap_or_default();
     finder.add_gaps(&steady, None);
     list.startup = steady.acknowledged(1).unwrap_or_default();
-    let mut notes = Vec::new();
     let mut outage = list.startup;
     for FirstCrash {
         name,
@@ -77,7 +76,7 @@ pub(super) fn list(scenario: &Scenario, run: &mut Runner<'_>) -> Noted<PointList
             Err(reason) => (None, reason),
         };
         let Some(found) = found else {
-            notes.push(format!(
+            list.gap = Some(format!(
                 "points in recovery may be missing after a crash {name}: {problem}"
             ));
             break;
@@ -88,6 +87,7 @@ pub(super) fn list(scenario: &Scenario, run: &mut Runner<'_>) -> Noted<PointList
     list.recovery = outage + (warm - list.startup) + Duration::from_millis(100);
     list.points = (0..).zip(finder.sampled(warm)).collect();
     list.total = list.points.len() as u64;
+    let notes = Vec::from_iter(list.gap.clone());
     Noted { value: list, notes }
 }
 

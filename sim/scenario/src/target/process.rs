@@ -20,6 +20,13 @@ const POSITION_MAX: u64 = 10_000;
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct ProcessPattern(String);
 
+impl ProcessPattern {
+    /// Returns the regular expression, or `None` for any process.
+    pub(crate) fn regex(&self) -> Option<&str> {
+        Some(self.0.as_str()).filter(|text| *text != ANY)
+    }
+}
+
 impl Value for ProcessPattern {
     as_text!(
         "a regular expression or `any`",
@@ -66,7 +73,7 @@ impl ProcessTarget {
 
     /// Returns the regular expression for the name or the command line, or `None` for any process.
     pub fn pattern(&self) -> Option<&str> {
-        Some(self.0.matches.0.as_str()).filter(|text| *text != ANY)
+        self.0.matches.regex()
     }
 
     /// Chooses among the `matching` processes, of which the oldest is first. Without a position,

@@ -20,6 +20,8 @@ pub struct Profile {
     pub failover: Option<Duration>,
     /// The failures that the cluster, or each role, tolerates. At least one node must survive.
     pub tolerance: Tolerance,
+    /// True if `tolerance` is a claim of the system, and not only the default.
+    pub states_tolerance: bool,
     /// The roles with a tolerance of their own, by name. It may cover all of a role's nodes.
     pub role_tolerance: BTreeMap<String, Tolerance>,
     /// The format of the bytes on the system's connections.
@@ -67,6 +69,7 @@ impl Profile {
             capabilities,
             failover: None,
             tolerance: Tolerance::Minority,
+            states_tolerance: false,
             role_tolerance: BTreeMap::new(),
             framing: if capabilities.http2 {
                 Framing::Http2

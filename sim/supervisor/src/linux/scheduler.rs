@@ -402,15 +402,21 @@ impl Scheduler {
         Ok(true)
     }
 
-    fn count_unavailable(&self, number: u64, option: &str, errno: Errno) {
+    fn count_unavailable(&mut self, number: u64, option: &str, errno: Errno) {
         // The C library tries these in every program, and does not need them.
         if matches!(number as i64, libc::SYS_rseq | libc::SYS_clone3) {
             return;
         }
         let call = format!("{}({option}) = {errno:?}", calls::name(number));
         let mut counts = self.kernel.commands.current_unavailable().counts();
-        if counts.len() < UNAVAILABLE_MAX || counts.contains_key(&call) {
-            *counts.entry(call).or_default() += 1;
+        if let Some(count) = counts.get_mut(&call) {
+            *count += 1;
+        } else if counts.len() < UNAVAILABLE_MAX {
+            counts.insert(call.clone(), 1);
+            drop(counts);
+            let pid = self.kernel.pid();
+            let event = crate::ProcessEvent::Refused(&call);
+            self.kernel.output.observe(pid, event);
         }
     }
 

@@ -117,7 +117,9 @@ impl ExtraSeeds {
 /// Returns the open obligations that a run of the `selected` scenario may test.
 fn open_obligations(sweep: &Sweep, selected: &SelectedScenario) -> Vec<Obligation> {
     let mut all = sweep.obligations(selected);
-    all.extend(sweep.assertion_obligations());
-    all.retain(|obligation| obligation.is_open() && selected.canary.is_none());
+    all.extend(sweep.common_obligations());
+    all.retain(|obligation| {
+        obligation.is_open() && obligation.may_be_chance && selected.canary.is_none()
+    });
     all
 }

@@ -95,6 +95,9 @@ pub(crate) struct Manifest {
     /// The reason why the sweep cannot pass, if known failures have hidden all of a scenario.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) hidden: Option<String>,
+    /// What the selection of the files has left out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) omissions: Vec<squall_history::Omission>,
     /// The sweep's settings, or `None` if the manifest was written by release 6ceb66f or earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) options: Option<Settings>,
@@ -154,6 +157,7 @@ impl Manifest {
             ended_after: None,
             untested: None,
             hidden: None,
+            omissions: vec![],
             options: None,
             reports: ReportOptions::default(),
             merged: vec![],
@@ -253,6 +257,7 @@ impl Manifest {
         context.bugs.clone_from(&self.bugs);
         context.environment.clone_from(&self.environment);
         context.system_options.clone_from(&self.system_options);
+        context.omissions.clone_from(&self.omissions);
         context.is_shard = self.is_shard();
         context.strict = self.options.as_ref().is_some_and(|options| options.strict);
         context.first_seed = self.seeds.first;

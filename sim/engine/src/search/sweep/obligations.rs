@@ -9,12 +9,13 @@ use squall_history::{
 use squall_judge::NEVER;
 use squall_report::{RunResult, RunStatus, UNNOTICED};
 use squall_scenario::{
-    Evidence, Plan, PlanIndex, PlannedStart, Requirement, SPARED, Scenario, Step,
+    Evidence, Heal, Plan, PlanIndex, PlannedStart, Requirement, SPARED, Scenario, Step,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
 const UNOBSERVED: &str = "no operation succeeded after it. Give the clients time after it, or add `liveness` to `checkers`";
 const NO_TARGET: &str = "it had no effect. Check its target and its time";
+const NO_FILE: &str = "it found no file to damage. Check its `files` and its time";
 const SKIPPED: &str = "it was skipped, because a command had stopped the faults, its target was \
     exempt, or it would destroy data on more nodes than may fail. `allow_data_loss: true` permits the last";
 const NOT_REACHED: &str = "the faults ended before its turn. Lengthen `duration`, or fix the \
@@ -83,6 +84,12 @@ impl FaultOutcomes {
                 }
                 _ => {}
             }
+        }
+        for id in undamaged(history) {
+            outcomes.tested.remove(id);
+            outcomes.unobserved.remove(id);
+            let reason = NO_FILE.to_string();
+            outcomes.shortfalls.insert(id.to_string(), reason);
         }
         for id in unnoticed {
             outcomes.tested.remove(id);
@@ -180,6 +187,23 @@ impl<'r> Review<'r> {
             Some(PlannedStart::At(_)) | None => "it never fired. Check its time".to_string(),
         }
     }
+}
+
+/// Returns the faults that have restarted a node to damage a file, but have found none.
+fn undamaged(history: &[Entry]) -> BTreeSet<&str> {
+    let (mut missed, mut hit) = (BTreeSet::new(), BTreeSet::new());
+    for entry in history {
+        if let EntryKind::Effect(effect) = &entry.what
+            && matches!(effect.change, EffectChange::Damage { .. })
+        {
+            if effect.result == EffectResult::NoTarget {
+                missed.insert(effect.fault.id.as_str());
+            } else if effect.took_effect() {
+                hit.insert(effect.fault.id.as_str());
+            }
+        }
+    }
+    &missed - &hit
 }
 
 /// Describes an effect of a fault that has changed nothing, unless it only undoes an earlier one.
@@ -325,7 +349,7 @@ pub fn note_claims(
     if scenario.has_obligations() {
         let omissions = scenario.omissions().into_iter();
         omissions.for_each(|omission| result.omit(omission));
-        result.require_omissions();
+        result.require_omissions(scenario.liveness.heal == Heal::Quorum);
     }
     result.accept_gaps(accepted);
 }

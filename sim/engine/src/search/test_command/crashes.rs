@@ -2,7 +2,7 @@
 
 use super::{
     files::{CRASHES, SCHEDULES, TestFiles, UNDISTURBED},
-    omissions::Omission,
+    omissions::Omitted,
     outcome::{ProgramOutcome, SuiteOutcome, TestOutcome, combined_exit, describe_failure},
     terms::{Loaded, Terms},
     totals::{describe_open, obligation_of},
@@ -110,7 +110,7 @@ fn run_program(
     }
     if second.sweep.failures().is_empty() && second.sweep.context.incomplete.is_none() {
         let gap = files.gap(&second.sweep, run.shard);
-        second.sweep.context.incomplete = gap.or_else(|| files.open_omissions());
+        second.sweep.context.incomplete = gap.or_else(|| files.open_omissions(&second.sweep));
         if let Some(gap) = &second.sweep.context.incomplete {
             Manifest::mark_untested(&second.dir, gap)?;
         }
@@ -124,18 +124,20 @@ fn run_program(
 }
 
 impl TestFiles {
-    /// Returns a row for each omission that concerns the whole program.
-    fn omitted_rows(&self) -> Vec<TestRow> {
+    /// Returns a row for each omission that concerns the whole program, or the runs of `sweep`.
+    fn omitted_rows(&self, sweep: &Sweep) -> Vec<TestRow> {
         let own = self
             .omissions
             .iter()
             .filter(|omission| omission.test.is_none());
-        own.map(Omission::row).collect()
+        let refused = sweep.refusals().into_iter();
+        let refused = refused.map(|omission| Omitted::from(omission).row());
+        own.map(Omitted::row).chain(refused).collect()
     }
 
     /// Returns the next step for the omissions that the user has not accepted, if there are any.
-    fn open_omissions(&self) -> Option<String> {
-        let rows = self.omitted_rows();
+    fn open_omissions(&self, sweep: &Sweep) -> Option<String> {
+        let rows = self.omitted_rows(sweep);
         describe_open(&Vec::from_iter(
             rows.iter().filter_map(|row| obligation_of(row, self)),
         ))
@@ -226,7 +228,7 @@ impl TestFiles {
             rerun.map(|command| format!("A run has no result. To repeat it:\n  {command}\n")),
         );
         text.extend(sweep.describe_assertions());
-        text += &TestRow::table(&self.omitted_rows());
+        text += &TestRow::table(&self.omitted_rows(&sweep));
         // The summary already states it if every run failed or tested nothing.
         let notice = sweep.no_pass_notice().filter(|_| sweep.known_runs() > 0);
         text.extend(notice.map(|notice| notice + "\n"));

@@ -5,6 +5,7 @@ use crate::{
     scenario::{find_files, recorded_system_file},
     search::sweep::{owner::tested_program, selection::regressions_dir},
 };
+use squall_history::Omission;
 use squall_report::{TestRow, TestVerdict};
 use squall_scenario::top_level_text;
 use std::path::Path;
@@ -16,52 +17,54 @@ pub(super) const LABEL_MAX: usize = 32;
 /// The most entries of a project that are searched for a program.
 const ENTRIES_MAX: usize = 50_000;
 
-/// Something that was left out. It gets an `unknown` row.
+/// An omission of a command. It gets an `unknown` row.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Omission {
-    /// The name of its row, by which the user accepts it.
-    pub(super) name: String,
-    /// The reason, followed by the next step.
-    pub(super) reason: String,
+pub(crate) struct Omitted {
+    omission: Omission,
     /// The test that it concerns, unless that is the whole program. A command that does not select
     /// this test omits nothing.
     pub(super) test: Option<String>,
 }
 
-impl Omission {
-    fn new(name: &str, reason: impl Into<String>) -> Omission {
-        Omission {
-            name: name.to_string(),
-            reason: reason.into(),
+impl From<Omission> for Omitted {
+    fn from(omission: Omission) -> Omitted {
+        Omitted {
+            omission,
             test: None,
         }
     }
+}
 
-    pub(super) fn race_detector() -> Omission {
-        let reason = "`go test -race` does not build here. Enable cgo and install a C compiler, or \
-            add -race=false";
-        Omission::new("race-detector", reason)
+impl Omitted {
+    fn new(name: &str, reason: impl Into<String>) -> Omitted {
+        Omission::lasting(name, reason).into()
     }
 
-    pub(super) fn leaks() -> Omission {
+    pub(super) fn race_detector() -> Omitted {
+        let reason = "`go test -race` does not build here. Enable cgo and install a C compiler, or \
+            add -race=false";
+        Omitted::new("race-detector", reason)
+    }
+
+    pub(super) fn leaks() -> Omitted {
         let reason = "LeakSanitizer cannot run in a simulation. Check for leaks natively, and set \
             `detect_leaks=0` in ASAN_OPTIONS here";
-        Omission::new("leaks", reason)
+        Omitted::new("leaks", reason)
     }
 
     /// `tests` names the documentation tests, with their number if it is known.
-    pub(super) fn doc_tests(tests: &str) -> Omission {
+    pub(super) fn doc_tests(tests: &str) -> Omitted {
         let reason = format!(
             "{tests} cannot be simulated. Run `cargo test --doc` natively, and add --tests here"
         );
-        Omission::new("doc-tests", reason)
+        Omitted::new("doc-tests", reason)
     }
 
     pub(super) fn row(&self) -> TestRow {
         TestRow {
-            name: self.name.clone(),
+            name: self.omission.name.clone(),
             result: TestVerdict::Unknown,
-            summary: self.reason.clone(),
+            summary: self.omission.reason.clone(),
             ..TestRow::default()
         }
     }
@@ -95,7 +98,7 @@ impl Kept {
 
     /// Returns an omission if this regression is for the same program as the system named `system`, or
     /// for one that no longer exists.
-    pub(super) fn omission_from(&self, system: &str) -> Option<Omission> {
+    pub(super) fn omission_from(&self, system: &str) -> Option<Omitted> {
         let program = tested_program(&self.system)?;
         let difference = if program == tested_program(system)? {
             "with other arguments".to_string()
@@ -114,9 +117,9 @@ impl Kept {
              write `system_file: {system}{build}` in {}",
             self.file
         );
-        Some(Omission {
+        Some(Omitted {
             test: self.test.clone(),
-            ..Omission::new(&self.name, reason)
+            ..Omitted::new(&self.name, reason)
         })
     }
 

@@ -1,7 +1,7 @@
 //! Derives the results of programs and of the whole command from those of their tests.
 
 use super::{
-    omissions::Omission,
+    omissions::Omitted,
     outcome::{ProgramOutcome, SuiteOutcome, TestOutcome, combined_exit, describe_failure},
     search::{Search, Tests},
     terms::Terms,
@@ -96,10 +96,9 @@ fn omitted_rows(tests: &Tests<'_>) -> Vec<TestRow> {
         let mut scopes = tests.units.iter().map(|unit| &unit.scope);
         scopes.any(|scope| *scope == Scope::Program || scope.test() == Some(test))
     };
-    let leaks = tests.has_unchecked_leaks.then(Omission::leaks);
-    let all = tests.program.files.omissions.iter().chain(&leaks);
+    let all = tests.program.files.omissions.iter().chain(&tests.omitted);
     all.filter(|omission| omission.test.as_ref().is_none_or(is_selected))
-        .map(Omission::row)
+        .map(Omitted::row)
         .collect()
 }
 
@@ -195,7 +194,8 @@ impl<'a> Build<'a> {
                 row.late_s = other.late_s;
             } else if let Stage::Ended(TestVerdict::Unknown, reason) = &unit.stage {
                 row.summary += &format!("; no result with -race: {reason}");
-                if unit.has_excused_failure {
+                // Each test has its own result, so the run of all together is only an extra.
+                if unit.has_excused_failure || unit.scope != Scope::Together {
                     row.result = TestVerdict::Unknown;
                 }
             } else if row.result == TestVerdict::Pass && other.result == TestVerdict::Late {

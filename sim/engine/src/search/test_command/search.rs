@@ -4,6 +4,7 @@ use super::{
     files::{SCHEDULES, TestFiles},
     lateness::ScheduleRun,
     lateness::{self, Purpose},
+    omissions::Omitted,
     options::{RACE_DIVISOR, SEEDS_WITHOUT_PLACES},
     terms::{Loaded, Terms, Turn},
     unit::{Failure, LateRun, NewPanic, Schedule, Scope, Stage, Unit},
@@ -26,7 +27,7 @@ use crate::{
 use squall_history::USUAL_STALL_MAX;
 use squall_report::{RunResult, RunStatus, TestResult, TestVerdict};
 use squall_scenario::{LIST_TESTS, Places, set_places};
-use std::{iter::StepBy, ops::Range, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, iter::StepBy, ops::Range, sync::Arc, time::Duration};
 
 /// The factor by which a run may exceed the longest one of its test before it is cut off.
 const GROWTH: u64 = 3;
@@ -63,8 +64,8 @@ pub(super) struct Tests<'a> {
     /// The names of the regressions that ran first.
     pub(super) regressions: Vec<String>,
     pub(super) notes: Vec<String>,
-    /// True if a test has passed without the leak check with which it was built.
-    pub(super) has_unchecked_leaks: bool,
+    /// What the runs have left out.
+    pub(super) omitted: BTreeSet<Omitted>,
     /// False once a run of all tests together would only repeat the problem of one.
     may_run_together: bool,
     /// The time that a new worker may need before a test starts, in milliseconds.
@@ -129,7 +130,7 @@ impl<'a> Search<'a> {
                 units: vec![],
                 regressions: regressions.collect(),
                 notes: files.notes.clone(),
-                has_unchecked_leaks: false,
+                omitted: Default::default(),
                 may_run_together: false,
                 startup_ms: 0,
                 has_rechecked: false,
@@ -430,6 +431,8 @@ impl Tests<'_> {
             let estimate_ms = if run.is_cut_off { took_ms / 2 } else { took_ms };
             self.startup_ms = self.startup_ms.max(estimate_ms.min(STARTUP_MAX_MS));
         }
+        self.omitted
+            .extend(run.record.refusals().map(Omitted::from));
         if run.record.made.as_ref().is_some_and(|made| made.twice) {
             self.recheck_ms += took_ms;
         }
@@ -497,7 +500,8 @@ impl Tests<'_> {
                 | UndisturbedOutcome::Excused(_)
                 | UndisturbedOutcome::Unusable(_)
         );
-        self.has_unchecked_leaks |= run.test.has_unchecked_leaks;
+        let leaks = run.test.has_unchecked_leaks.then(Omitted::leaks);
+        self.omitted.extend(leaks);
         let unit = &mut self.units[index];
         unit.has_excused_failure |= matches!(
             meaning,

@@ -11,7 +11,7 @@ mod sources;
 
 pub(super) use sources::files_below;
 
-use super::{omissions::Omission, runner::Runner};
+use super::{omissions::Omitted, runner::Runner};
 use crate::Error;
 use serde::de::DeserializeOwned;
 use squall_collections::DynSort;
@@ -59,7 +59,7 @@ pub(super) struct Program {
     /// Remarks for the report.
     pub(super) notes: Vec<String>,
     /// The checks of the user's command that no program has.
-    pub(super) omissions: Vec<Omission>,
+    pub(super) omissions: Vec<Omitted>,
 }
 
 /// A test with arguments of its own.
@@ -247,7 +247,7 @@ fn go_programs(
                 program.race = same.cloned().map(Box::new);
             }
         }
-        Err(_) => all[0].omissions.push(Omission::race_detector()),
+        Err(_) => all[0].omissions.push(Omitted::race_detector()),
     }
     Ok(all)
 }

@@ -20,7 +20,9 @@ use crate::{
     },
 };
 use squall_env::{Env, LocalInstant};
-use squall_history::{Incident, IncidentKind, NodeId, Subject, error_incident};
+use squall_history::{
+    Incident, IncidentKind, NodeId, Omission, Subject, claims::REFUSED, error_incident,
+};
 use squall_machine::Process;
 use squall_run::{Lifecycle, SimEnv, protocol::Readiness};
 use squall_supervisor::{Exit, Outage, ProcessEnd, ProcessEvent, ProcessObserver};
@@ -396,6 +398,16 @@ impl Monitor {
                 if let Some(crash) = readers.log.crash(&end, now()) {
                     monitor.on_crash(crash, &end);
                 }
+            }
+            ProcessEvent::Refused(call) if matches!(monitor.host, Host::Node(..)) => {
+                process().report_refused_call(call)
+            }
+            ProcessEvent::StorageRefused(feature) if matches!(monitor.host, Host::Node(..)) => {
+                let reason = format!(
+                    "Squall does not provide {feature}, so the program has stored data in another \
+                     way than on Linux"
+                );
+                process().report_omission(Omission::lasting(format!("{REFUSED}{feature}"), reason))
             }
             ProcessEvent::PrintsFragment => monitor.has_fragment.store(true, Ordering::Relaxed),
             ProcessEvent::Deadlocked(places) => monitor.record(stuck::deadlock(places)),

@@ -315,6 +315,7 @@ pub(super) fn fallocate(k: &mut Kernel, fd: i32, mode: Flags, offset: i64, len: 
     };
     // The disk cannot punch holes, or reserve space beyond the end of a file.
     if mode.0 != 0 {
+        super::refusals::allocation(k, file.volume, mode.0);
         return Err(unavailable(Errno::EOPNOTSUPP, mode));
     }
     k.wait_on(fd);

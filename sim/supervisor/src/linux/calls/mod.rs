@@ -33,6 +33,7 @@ mod proc_process;
 mod process_memory;
 mod processes;
 mod python_hook;
+mod refusals;
 mod robust;
 mod scheduling;
 mod sdk;

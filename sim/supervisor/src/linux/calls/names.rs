@@ -240,7 +240,10 @@ pub(super) fn renameat2(
             }
             at_once(disk.rename(&old, &new))?;
         }
-        _ => return Err(unavailable(Errno::EINVAL, flags)),
+        _ => {
+            super::refusals::rename(k, source.volume, flags);
+            return Err(unavailable(Errno::EINVAL, flags));
+        }
     }
     entry_changed(k, &from, source, libc::IN_MOVED_FROM)?;
     entry_changed(k, &to, source, libc::IN_MOVED_TO)?;

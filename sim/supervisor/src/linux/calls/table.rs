@@ -430,7 +430,10 @@ fn handle(kernel: &mut Kernel, number: u64, args: [u64; 6]) -> Reply {
         Class::Native => kernel.forward(),
         Class::Simulated(handler) => (handler.run)(kernel, args),
         Class::Constant(value) => Ok(value.into()),
-        Class::Unavailable(errno) => Err(unavailable(errno, "")),
+        Class::Unavailable(errno) => {
+            super::refusals::whole_call(kernel, number, args);
+            Err(unavailable(errno, ""))
+        }
         Class::Unsupported(feature) => Err(unsupported(feature)),
     }
 }

@@ -1,6 +1,6 @@
 //! Counts the documentation tests of `cargo test`, which cannot be simulated.
 
-use crate::{plural::plural, search::test_command::omissions::Omission};
+use crate::{plural::plural, search::test_command::omissions::Omitted};
 use std::process::{Command, Stdio};
 
 /// The beginnings of the options with which `cargo test` leaves out documentation tests.
@@ -20,16 +20,16 @@ pub(super) fn are_selected(args: &[String]) -> bool {
 }
 
 /// Returns an omission if `cargo_test` with `args` would run a documentation test.
-pub(super) fn omission(cargo_test: &dyn Fn() -> Command, args: &[String]) -> Option<Omission> {
+pub(super) fn omission(cargo_test: &dyn Fn() -> Command, args: &[String]) -> Option<Omitted> {
     let Some(listed) = count(cargo_test(), args, &["--list"]) else {
-        return Some(Omission::doc_tests("the documentation tests"));
+        return Some(Omitted::doc_tests("the documentation tests"));
     };
     if listed == 0 {
         return None;
     }
     let ignored = count(cargo_test(), args, &["--list", "--ignored"]).unwrap_or(0);
     let active = listed.saturating_sub(ignored);
-    (active > 0).then(|| Omission::doc_tests(&plural(active, "documentation test")))
+    (active > 0).then(|| Omitted::doc_tests(&plural(active, "documentation test")))
 }
 
 /// Returns the number of tests that the runner lists with `options`, or `None` if that fails.

@@ -158,9 +158,12 @@ impl HttpRequest {
 impl fmt::Display for HttpRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut path = &self.path[..self.path.floor_char_boundary(80)];
-        // The start of a secret would not be hidden, so a cut removes all of a segment or a parameter.
+        // The start of a secret would not be hidden, so a cut removes the whole query, or a whole segment.
         if path.len() < self.path.len() {
-            path = path.trim_end_matches(|c| !matches!(c, '/' | '?' | '&' | '='));
+            let whole_segments = || path.trim_end_matches(|c| c != '/');
+            path = path
+                .split_once('?')
+                .map_or_else(whole_segments, |(before, _)| before);
         }
         write!(f, "{} {path}", self.method)
     }

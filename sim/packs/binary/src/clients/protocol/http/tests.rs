@@ -23,6 +23,17 @@ fn render(keys: &str) -> String {
 }
 
 #[test]
+fn a_long_path_is_not_cut_inside_a_parameter() {
+    let request = HttpRequest {
+        method: "GET".to_string(),
+        path: format!("/kv?token=abc/def={}", "x".repeat(80)),
+        headers: vec![],
+        body: None,
+    };
+    assert_eq!(request.to_string(), "GET /kv");
+}
+
+#[test]
 fn the_value_is_the_default_body() {
     assert_eq!(
         render("path: '/kv/{key}'"),
