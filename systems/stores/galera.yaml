@@ -21,3 +21,5 @@ ready: Synchronized with group, ready for connections
 setup: [{ run: [mariadb, -S, socket, -u, root, -e, "create user if not exists root; grant all on *.* to root"] }]
 failover: 10s
 protocol: { mysql: { isolation: repeatable read } }
+# MariaDB falls back to temporary files that it names and then removes.
+allow_untested: [refused/O_TMPFILE]

@@ -12,3 +12,5 @@ setup:
   - { on: all, until: [curl, --fail, --silent, "{ip}:{client_port}/minio/health/cluster"] }
 failover: 15s
 protocol: { s3: { access_key: squall, secret_key: squall-secret } }
+# MinIO counts each drive's writes in extended attributes, which the simulated disk lacks.
+allow_untested: [refused/setxattr]
