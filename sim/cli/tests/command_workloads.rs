@@ -491,15 +491,19 @@ fn a_pass_names_the_tests_that_were_always_skipped() {
     let project = Project::new("");
     let go = "echo \"--- PASS: TestA (0.00s)\"; echo \"--- SKIP: TestB (0.00s)\"; echo PASS";
     let pytest = "echo 1 passed, 1 skipped in 0.01s";
-    for (report, skipped) in [
-        (go, "TestB in `a`"),
-        (pytest, "only `-v` would name in `a`"),
-    ] {
+    for (report, test) in [(go, "TestB"), (pytest, "only `-v` would name")] {
         project.commands(&[("", &format!("{COUNT}; {report}"))]);
-        for args in [&["run", "s.yaml"][..], &["sweep", "s.yaml", "--count", "1"]] {
+        for (args, code, skipped) in [
+            (&["run", "s.yaml"][..], 0, format!("{test} in `a`")),
+            (
+                &["sweep", "s.yaml", "--seeds", "0..1"],
+                4,
+                format!("{test}` was not tested"),
+            ),
+        ] {
             let args = [args, &["--system", "system.yaml"]].concat();
-            let output = expect_exit(&squall(project.0.path(), &args), 0);
-            assert!(output.contains(skipped), "{output}");
+            let output = expect_exit(&squall(project.0.path(), &args), code);
+            assert!(output.contains(&skipped), "{output}");
             assert!(!output.contains("TestA"), "{output}");
         }
     }

@@ -313,7 +313,7 @@ fn a_shared_volume_has_the_faults_and_the_locks_of_its_lasting_writer() {
         let output = project.run("faults: [{ at: 3s, kill: { target: db } }]", &[], 0);
         let has_second_writer = !others.is_empty() && others != reader;
         assert_eq!(
-            output.contains("disk faults on a shared volume"),
+            output.contains("one writer of a shared volume"),
             has_second_writer,
             "{output}"
         );

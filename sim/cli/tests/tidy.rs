@@ -672,7 +672,6 @@ const MAY_MATCH_MESSAGES: &[&str] = &[
     "sim/input/src/secrets/search.rs",
     "sim/linear/src/formats/text_log.rs",
     "sim/packs/binary/src/clients/command_host.rs",
-    "sim/packs/binary/src/inputs/checkout.rs",
     "sim/packs/binary/src/output/caught_panic.rs",
     "sim/packs/binary/src/output/dead_thread.rs",
     "sim/packs/binary/src/output/exception.rs",

@@ -7,7 +7,7 @@
 mod changes;
 mod keyed_hash;
 mod log;
-mod watch;
+mod statuses;
 
 pub use changes::EnvironmentMismatch;
 pub(crate) use changes::{Changes, Scope};

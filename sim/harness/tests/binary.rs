@@ -284,6 +284,7 @@ workloads: [get-put: { clients: 1, think: 50ms }]
 faults: [{ at: 1s, wipe: { target: n1, restart_after: 100ms } }]
 allow_data_loss: true
 checkers: [liveness, no-panic]
+allow_untested: [error-level-skipped]
 ";
     harness(store("wiped")).test(Scenario::yaml(scenario).seeds(1));
 }

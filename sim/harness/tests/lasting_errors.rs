@@ -19,6 +19,7 @@ const SCENARIO: &str = "
     workloads: [get-put: { clients: 1, think: 50ms }]
     duration: 2s
     checkers: [liveness]
+    allow_untested: [restart-without-disk-read]
     liveness: { within: 2s }
     faults: [{ at: 500ms, kill: { target: n1, restart_after: 10ms } }]
 ";

@@ -54,6 +54,7 @@ faults:
   - { at: 10s, partition: { isolate: leader, links: all, for: 2s } }
   - { at: 14s, pause: { target: leader, for: 1s } }
 sometimes: [read-nothing]
+allow_untested: [no-peer-messages]
 ";
 
 #[test]

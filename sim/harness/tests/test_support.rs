@@ -223,7 +223,8 @@ fn the_builder_writes_valid_faults_targets_and_triggers() {
             Fault::pause(Target::Subject, brief),
         )
         // The store's nodes use neither each other nor their disks.
-        .allow_untested("faults");
+        .allow_untested("faults")
+        .allow_untested("restart-without-disk-read");
     store().test(scenario.build().seeds(1));
 }
 

@@ -76,6 +76,7 @@ fn a_peer_that_is_left_out_is_a_violation() {
 }
 
 #[test]
-fn a_cluster_may_need_all_its_nodes() {
+#[should_panic(expected = "`tolerance` was not tested")]
+fn a_cluster_that_needs_all_its_nodes_must_say_so() {
     test_store(2, false);
 }

@@ -342,8 +342,8 @@ mod tests {
                 .starts_with("line 3 ")
         );
         assert!(matches!(
-            read_jsonl(&b"{\"squall_history\":9}\n"[..], Codec::UNTYPED),
-            Err(ReadError::Newer(9))
+            read_jsonl(&b"{\"squall_history\":10}\n"[..], Codec::UNTYPED),
+            Err(ReadError::Newer(10))
         ));
         assert!(matches!(
             read_jsonl(&b""[..], Codec::UNTYPED),

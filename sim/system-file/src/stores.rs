@@ -17,7 +17,7 @@ arguments! {
         user: Option<Template>,
         /// the password of the servers and the sentinels
         password: Option<Template>,
-        /// the name under which the sentinels watch the primary. It is needed if they watch several
+        /// the name under which the sentinels monitor the primary. It is needed if they monitor several
         primary: Option<Template>,
     }
     check |options, check| {

@@ -10,7 +10,7 @@
 
 use super::{
     Changes, Environment, Host, Record, Scope, UNSETTLED,
-    watch::{Watch, is_written_since},
+    statuses::{Statuses, is_written_since},
 };
 use crate::{Error, Systems, clock, lab::executor::Executor};
 use serde::{Deserialize, Serialize};
@@ -47,7 +47,7 @@ struct State {
     record: Record,
     /// The keys that the runs of this process have observed.
     observed: BTreeSet<String>,
-    watch: Watch,
+    statuses: Statuses,
 }
 
 /// The inputs that changed while the runs were in progress.
@@ -124,10 +124,10 @@ impl InputLog {
         let State {
             record,
             observed,
-            watch,
+            statuses,
         } = &mut *self.lock();
         let new = executor.observed(|key| !observed.contains(key));
-        let touched = watch.take_touched();
+        let touched = statuses.take_touched();
         if new.is_empty() && touched.is_empty() {
             return Ok(());
         }
@@ -140,7 +140,7 @@ impl InputLog {
             let Some(file) = found.file.as_ref().filter(|_| Scope::Contents.has(key)) else {
                 return false;
             };
-            watch.add(key, file);
+            statuses.add(key, file);
             !self.known_states.contains(&found.state) && is_written_since(file, self.started)
         }));
         observed.extend(new);

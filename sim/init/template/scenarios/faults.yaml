@@ -10,3 +10,5 @@ faults:
   - { at: 10s, partition: { isolate: leader, links: all, for: 2s } }
   - { at: 14s, pause: { target: leader, for: 1s } }
 sometimes: [read-nothing]
+# The example service has one primary, and does not replicate. Remove this if yours does.
+allow_untested: [no-peer-messages]

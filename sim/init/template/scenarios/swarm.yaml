@@ -13,3 +13,5 @@ swarm:
   fault_free: 30%
   vary: [clients, latency, load, client-timeout]
 sometimes: [node-restarted, failpoint-hit]
+# The example service has one primary, and does not replicate. Remove this if yours does.
+allow_untested: [no-peer-messages]

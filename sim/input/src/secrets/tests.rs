@@ -195,7 +195,7 @@ fn the_automaton_masks_what_a_search_for_each_form_would() {
 }
 
 #[test]
-#[ignore = "a measurement; run it with --nocapture"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 #[allow(clippy::disallowed_methods, reason = "it prints real times")]
 fn full_each_of_many_secrets_is_hidden() {
     let secret = |number: u32| format!("dummy-{:08x}-x", number.wrapping_mul(2_654_435_761));

@@ -16,6 +16,13 @@ use squall_history::{
     list_nodes,
 };
 
+/// The omitted checks that only the checker `liveness` would have judged.
+const OF_LIVENESS: [&str; 3] = [
+    "disk-recovery-untested",
+    "error-level-skipped",
+    "faults-not-held",
+];
+
 /// The omitted checks that are impossible while a node is down.
 const NEED_ALL_NODES: [&str; 2] = ["error-level-skipped", "loss-skipped-for-members"];
 
@@ -66,8 +73,8 @@ fn omission_of(event: &str) -> Option<Omission> {
             has("node-restarted"),
         ),
         "no-peer-messages" => (
-            "the nodes exchanged no messages. All nodes share statics and thread-locals, so the \
-             replication of state stored in such variables was not tested",
+            "the nodes exchanged no messages, and clients chose among them. All nodes share statics \
+             and thread-locals, so the replication of state stored in such variables was not tested",
             Remedy::AnyRun,
         ),
         UNSEEN_RESTARTS_UNTESTED => {
@@ -99,7 +106,11 @@ impl RunResult {
     pub fn require_omissions(&mut self, leaves_nodes_down: bool) {
         let after_faults = Some(Remedy::RunThatTests(FAULTS.to_string()));
         let has_faults = self.has_tested(FAULTS);
+        let checks_liveness = self.checkers.contains_key("liveness");
         for (name, claim) in &mut self.claims {
+            if OF_LIVENESS.contains(&name.as_str()) && !checks_liveness {
+                continue;
+            }
             // These checks concern the consequences of faults.
             if claim.remedy == after_faults && !has_faults {
                 continue;
@@ -119,6 +130,9 @@ impl RunResult {
     /// Records the omissions that follow from the events, the skipped tests and the trials.
     pub(super) fn derive_omissions(&mut self) {
         let mut all = Vec::from_iter(self.events.keys().filter_map(|name| omission_of(name)));
+        // Unless clients carry data between the nodes, a harness checks each node by itself.
+        let is_routed = self.events.contains_key("client-side-routing");
+        all.retain(|omission| omission.name != "no-peer-messages" || is_routed);
         for (command, tests) in &self.skipped_tests {
             let reason = format!(
                 "`{command}` skipped it in each passing execution. A command has only its own `env` \

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const UNOBSERVED: &str = "no operation succeeded after it. Give the clients time after it, or add `liveness` to `checkers`";
 const NO_TARGET: &str = "it had no effect. Check its target and its time";
 const NO_FILE: &str = "it found no file to damage. Check its `files` and its time";
-const SKIPPED: &str = "it was skipped, because a command had stopped the faults, its target was \
+const SPARED_IN_RUN: &str = "it was skipped, because a command had stopped the faults, its target was \
     exempt, or it would destroy data on more nodes than may fail. `allow_data_loss: true` permits the last";
 const NOT_REACHED: &str = "the faults ended before its turn. Lengthen `duration`, or fix the \
     earlier step that did not finish";
@@ -223,7 +223,7 @@ fn why_ineffective(change: &EffectChange, result: EffectResult) -> Option<String
         }
         (_, EffectResult::TimedOut) => "its request timed out".to_string(),
         (_, EffectResult::Asked) => "its request got no response".to_string(),
-        (_, EffectResult::Spared) => SKIPPED.to_string(),
+        (_, EffectResult::Spared) => SPARED_IN_RUN.to_string(),
         (_, EffectResult::Armed | EffectResult::NotHit) => {
             "its failpoint was never reached. Add a load that reaches it".to_string()
         }

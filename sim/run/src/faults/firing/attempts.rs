@@ -269,7 +269,7 @@ fn long_waits(
 ) -> Vec<OpId> {
     let mut waits = BTreeMap::<ClientId, (Duration, Vec<OpId>)>::new();
     for (operation, fate) in operations {
-        // Other operations, such as a watch, are meant to last.
+        // Other operations, such as a stream of events, are meant to last.
         let is_request = operation.is_read || operation.may_write;
         if is_request && matches!(fate, Fate::Failed | Fate::Pending) {
             let (waited, ids) = waits.entry(operation.client).or_default();

@@ -212,14 +212,14 @@ fn choose_primary<'n>(
     names.dyn_sort();
     let all = names.join(", ");
     match (named, &names[..]) {
-        (_, []) => Err(Retryable("the sentinel watches no primary".to_string())),
+        (_, []) => Err(Retryable("the sentinel monitors no primary".to_string())),
         (None, [only]) => Ok(only),
         (Some(name), _) if names.contains(&name) => Ok(name),
         (Some(name), _) => Err(Permanent(format!(
-            "`primary` is `{name}`, but the sentinel watches {all}"
+            "`primary` is `{name}`, but the sentinel monitors {all}"
         ))),
         (None, _) => Err(Permanent(format!(
-            "the sentinel watches several primaries ({all}): name one with \
+            "the sentinel monitors several primaries ({all}): name one with \
              `protocol: {{ redis: {{ primary: NAME }} }}`"
         ))),
     }
@@ -266,7 +266,7 @@ enum Visit {
 
 pub(super) struct RedisClient {
     login: Vec<String>,
-    /// The name under which sentinels watch the primary, if the system file states it.
+    /// The name under which sentinels monitor the primary, if the system file states it.
     primary: Option<String>,
     idle: BTreeMap<SocketAddr, Stream>,
 }

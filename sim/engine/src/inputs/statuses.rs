@@ -40,13 +40,13 @@ impl Status {
 
 /// The files behind some inputs.
 #[derive(Default)]
-pub(super) struct Watch {
+pub(super) struct Statuses {
     /// The last status of each file, by the key of its input and its path on the host.
     files: BTreeMap<(String, PathBuf), Option<Status>>,
     paused_until: Option<SystemTime>,
 }
 
-impl Watch {
+impl Statuses {
     pub(super) fn add(&mut self, key: &str, file: &Path) {
         let input = (key.to_string(), file.to_path_buf());
         self.files.insert(input, Status::of(file));
