@@ -8,17 +8,13 @@ squall=${SQUALL_BINARY:-}
 [ -n "$squall" ] || build_release
 install_debian gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user python3-pip
 
-rust=$tools/rust-cross-1.100
-compgen -G "$rust/conda-meta/rust-src-*.json" >/dev/null ||
-  micromamba create --yes --quiet --prefix "$rust" --channel conda-forge {rust,rust-src,rust-std-aarch64-apple-darwin}=1.100 ||
-  skip "cannot install Rust 1.100 with micromamba"
-zig=$tools/zig-0.15.2/ziglang
-[ -x "$zig/zig" ] || /usr/bin/python3 -m pip install --quiet --target "${zig%/*}" ziglang==0.15.2 || skip "cannot install Zig"
-llvm=$rust/lib/rustlib/x86_64-unknown-linux-gnu/bin
 mac=aarch64-apple-darwin
 arm=aarch64-unknown-linux-gnu
-export RUSTC=$rust/bin/rustc CARGO_TARGET_DIR=$root/target/cross CARGO_TARGET_X86_64_UNKNOWN_LINUX_GNU_LINKER=cc
-cargo=$rust/bin/cargo
+{ rustup target add $mac $arm && rustup component add llvm-tools; } || skip "cannot install the targets and LLVM's tools with rustup"
+zig=$tools/zig-0.15.2/ziglang
+[ -x "$zig/zig" ] || /usr/bin/python3 -m pip install --quiet --target "${zig%/*}" ziglang==0.15.2 || skip "cannot install Zig"
+llvm=$(rustc --print sysroot)/lib/rustlib/x86_64-unknown-linux-gnu/bin
+export CARGO_TARGET_DIR=$root/target/cross
 # Optimising would take longer than the few runs below.
 options=(--locked --keep-going --package squall --bin squall
   --config 'build.rustflags = ["-Copt-level=0", "-Cdebug-assertions=off", "-Dwarnings"]')
@@ -43,7 +39,7 @@ chmod +x "$sdk/cc"
 
 SDKROOT=$sdk CC_aarch64_apple_darwin=$sdk/cc AR_aarch64_apple_darwin=$llvm/llvm-ar CRATE_CC_NO_DEFAULTS=1 \
   ZIG_GLOBAL_CACHE_DIR=$CARGO_TARGET_DIR/zig CARGO_TARGET_AARCH64_APPLE_DARWIN_LINKER=$llvm/rust-lld \
-  "$cargo" rustc "${options[@]}" --target $mac -- -Clink-args='-undefined dynamic_lookup'
+  cargo rustc "${options[@]}" --target $mac -- -Clink-args='-undefined dynamic_lookup'
 "$llvm/llvm-nm" -m "$CARGO_TARGET_DIR/$mac/debug/squall" >"$work/symbols"
 ! grep 'dynamically looked up' "$work/symbols" | grep -vE ' _k?(CF|IO)[A-Z]' ||
   fail "these symbols belong to neither libSystem, CoreFoundation nor IOKit"
@@ -52,16 +48,7 @@ for name in CCRandomGenerateBytes clock_gettime; do
   grep -q "(__TEXT,__text) .* _$name\$" "$work/symbols" || fail "the executable for macOS does not replace $name"
 done
 
-# conda-forge's std for Arm Linux is not available for every release, so it is built from the sources.
-export CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER=aarch64-linux-gnu-gcc
-if [ ! -d "$rust/lib/rustlib/$arm" ]; then
-  mkdir -p "$work/std/src" && touch "$work/std/src/lib.rs"
-  echo 'package = { name = "empty", edition = "2024" }' >"$work/std/Cargo.toml"
-  (cd "$work/std" && RUSTC_BOOTSTRAP=1 CARGO_PROFILE_RELEASE_OPT_LEVEL=1 \
-    "$cargo" build --release --target $arm -Zbuild-std=std,panic_unwind --target-dir "$CARGO_TARGET_DIR/std")
-  install -D -t "$rust/lib/rustlib/$arm/lib" "$CARGO_TARGET_DIR/std/$arm"/release/build/*/*/out/lib*.{rlib,rmeta}
-fi
-"$cargo" build "${options[@]}" --target $arm
+CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER=aarch64-linux-gnu-gcc cargo build "${options[@]}" --target $arm
 
 cd "$work"
 mkdir binfmt

@@ -5,6 +5,7 @@ mod claims;
 mod digests;
 mod formats;
 mod inputs;
+mod omissions;
 mod places;
 mod plans;
 mod sweeps;
@@ -29,7 +30,8 @@ const FOURTH: &str = "3c40734a";
 const FIFTH: &str = "75e0ba9b";
 const SIXTH: &str = "d832eaf0";
 const SEVENTH: &str = "0c36d01e";
-const RELEASES: [&str; 7] = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH];
+const EIGHTH: &str = "9fb6c684";
+const RELEASES: [&str; 8] = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH];
 
 fn fixture(release: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -155,6 +157,7 @@ fn released_scenarios_and_plans_parse() {
         (FIFTH, 7, 61),
         (SIXTH, 18, 30),
         (SEVENTH, 11, 12),
+        (EIGHTH, 9, 9),
     ] {
         let dir = unpack(release, "scenarios.tar.gz");
         let mut counts = (0, 0);

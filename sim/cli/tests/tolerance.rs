@@ -271,6 +271,8 @@ fn a_cluster_that_needs_every_node_never_passes_by_default() {
     for (system, code, text) in [
         ("", 4, "add `tolerates: 0` to the system file"),
         ("tolerates: 1", 1, "liveness/not-tolerated"),
+        // Squall replaces a number that covers all nodes, so the user has promised no other.
+        ("tolerates: 3", 4, "`tolerance` was not tested"),
     ] {
         configure(
             &project,

@@ -32,9 +32,6 @@ const DEFAULT_LIBRARY_DIRS: [&str; 7] = [
 /// twice within one tick of the file system's clock.
 const REMEMBERED_SIZE: u64 = 64 << 10;
 
-/// The source files of a program, each with the MD5 hash of its contents if the compiler recorded that.
-pub type SourceList = BTreeMap<PathBuf, Option<[u8; 16]>>;
-
 /// Returns what the behavior of `program` depends on, apart from its arguments, its environment
 /// variables and its data. The program is not executed.
 ///

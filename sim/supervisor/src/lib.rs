@@ -84,7 +84,7 @@ mod unavailable;
 pub use blame::blame_sender;
 pub use command::CommandRunner;
 pub use container::{Container, HostedVolume, User, VolumeKind, VolumeMount};
-pub use fingerprint::{SourceList, file_hashes, fingerprint, loaded_files};
+pub use fingerprint::{file_hashes, fingerprint, loaded_files};
 pub use host::{
     containers::{describe_file, locate_image, open_image},
     withheld::{restored_secrets, set_restored_secrets, withheld_files, withhold},
@@ -103,7 +103,7 @@ pub use platform::check_platform;
 pub use program::{
     COMMAND_DIR, CpuModel, DATA_DIR, Exit, ForwardedPort, INSTALL_DIR, OutputStream, ProcessEnd,
     ProcessEvent, ProcessObserver, Program, Project, Requirement, RunOptions, SDK_MESSAGE_MAX,
-    UnavailableCalls,
+    SourceList, UnavailableCalls,
 };
 pub use secrets::{add_secret_texts, add_secret_variable, secrets_of};
 pub use terminal::as_shown;

@@ -346,6 +346,9 @@ impl ProcessEnd<'_> {
     }
 }
 
+/// The source files of a program, each with the MD5 hash of its contents if the compiler recorded that.
+pub type SourceList = BTreeMap<std::path::PathBuf, Option<[u8; 16]>>;
+
 /// A function that receives the id of a process and its event.
 pub type ProcessObserver = Box<dyn FnMut(u32, ProcessEvent<'_>) + Send>;
 

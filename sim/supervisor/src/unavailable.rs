@@ -2,7 +2,10 @@
 
 use crate::{
     platform::PROBLEM,
-    program::{CpuModel, Exit, OutputStream, Program, Requirement, RunOptions, UnavailableCalls},
+    program::{
+        CpuModel, Exit, OutputStream, Program, Requirement, RunOptions, SourceList,
+        UnavailableCalls,
+    },
 };
 use squall_machine::{Process, inputs::HostView};
 use std::{convert::Infallible, io, process::ExitStatus};
@@ -20,8 +23,8 @@ pub fn has_leak_sanitizer(_executable: &std::fs::File) -> bool {
 }
 
 /// Returns no sources, because no program runs on this platform.
-pub fn recorded_sources(_path: &std::path::Path) -> crate::SourceList {
-    crate::SourceList::new()
+pub fn recorded_sources(_path: &std::path::Path) -> SourceList {
+    SourceList::new()
 }
 
 /// Aborts the run as unsupported, because this platform cannot run programs.

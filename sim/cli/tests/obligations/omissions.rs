@@ -19,6 +19,7 @@ int main(int argc, char **argv) {
   if (IS("RENAME_EXCHANGE")) renameat2(AT_FDCWD, "a", AT_FDCWD, "b", RENAME_EXCHANGE);
   if (IS("FALLOC_FL_KEEP_SIZE")) fallocate(file, FALLOC_FL_KEEP_SIZE, 0, 1);
   if (IS("setxattr")) fsetxattr(file, "user.hash", "1", 1, 0);
+  if (IS("scratch")) tmpfile();
   if (IS("probes")) {
     open("/tmp", O_TMPFILE | O_RDWR, 0644), open(".", O_TMPFILE | O_EXCL | O_RDWR, 0644);
     fallocate(memfd_create("heap", 0), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, 1);
@@ -90,6 +91,9 @@ fn a_test_does_not_pass_on_a_fallback() {
     let test = "test --jobs 1 --count 1 --cause-share 0% --check true";
     let accepted = format!("{test} --allow-untested refused/O_TMPFILE -- ./register O_TMPFILE");
     project.expect(&accepted, 0, &["PASS"]);
+    // The scratch file of a library excuses no failure.
+    let broken = "test --jobs 1 --count 1 --cause-share 0% -- ./register scratch fails";
+    assert!(!project.expect(broken, 1, &["FAIL"]).contains("O_TMPFILE"));
     let failing = format!("{test} -- ./register RENAME_EXCHANGE fails");
     project.expect(&failing, 1, &["refused/RENAME_EXCHANGE"]);
 }

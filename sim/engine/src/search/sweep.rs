@@ -67,9 +67,8 @@ pub use outcome::SweepOutcome;
 pub use owner::{Owner, Owners};
 pub use prepared::PreparedSweep;
 pub use report_options::ReportOptions;
+pub use schedule::DEFAULT_SEED_COUNT;
 pub use seed::{mark_gap, result_of_run, sweep_of_run};
-pub use selection::{
-    DEFAULT_SEED_COUNT, MAX_SEEDS, Selection, is_known_list, regressions_dir, seed_from_text,
-};
+pub use selection::{MAX_SEEDS, Selection, is_known_list, regressions_dir, seed_from_text};
 pub use settings::SweepOptions;
 pub use shard::{Shard, ShardError};

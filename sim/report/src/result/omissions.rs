@@ -15,6 +15,7 @@ use squall_history::{
     },
     list_nodes,
 };
+use squall_judge::NO_WORKLOAD;
 
 /// The omitted checks that only the checker `liveness` would have judged.
 const OF_LIVENESS: [&str; 3] = [
@@ -101,22 +102,19 @@ impl RunResult {
         }
     }
 
-    /// Makes each omission of the run an obligation of its sweep. If the scenario `leaves_nodes_down`, the
-    /// checks that need all nodes do not apply to it.
+    /// Makes each omission of the run an obligation of its sweep, unless the scenario has no use for that
+    /// check: it has no faults, no clients or no `liveness`, or it `leaves_nodes_down`.
     pub fn require_omissions(&mut self, leaves_nodes_down: bool) {
         let after_faults = Some(Remedy::RunThatTests(FAULTS.to_string()));
         let has_faults = self.has_tested(FAULTS);
         let checks_liveness = self.checkers.contains_key("liveness");
+        let has_clients = !self.events.contains_key(NO_WORKLOAD.name());
         for (name, claim) in &mut self.claims {
-            if OF_LIVENESS.contains(&name.as_str()) && !checks_liveness {
-                continue;
-            }
-            // These checks concern the consequences of faults.
-            if claim.remedy == after_faults && !has_faults {
-                continue;
-            }
-            let applies = !(leaves_nodes_down && NEED_ALL_NODES.contains(&name.as_str()));
-            claim.is_required |= claim.remedy.is_some() && applies;
+            let is_irrelevant = (claim.remedy == after_faults && !has_faults)
+                || (OF_LIVENESS.contains(&name.as_str()) && !checks_liveness)
+                || (NEED_ALL_NODES.contains(&name.as_str()) && leaves_nodes_down)
+                || (name == "loss-skipped-for-writes" && !has_clients);
+            claim.is_required |= claim.remedy.is_some() && !is_irrelevant;
         }
     }
 
@@ -171,6 +169,47 @@ impl RunResult {
 mod tests {
     use super::*;
     use squall_history::claims::OMITTED_CHECKS;
+
+    fn valid_run(events: &[&str], checker: &'static str) -> RunResult {
+        let verdicts = [(checker, squall_judge::Verdict::Valid)];
+        let mut result = RunResult::of_verdicts("s", "0", &verdicts, &[]);
+        result.faults.insert("kill".to_string(), 1);
+        result.events = events.iter().map(|event| (event.to_string(), 1)).collect();
+        result.settle_claims();
+        result
+    }
+
+    #[test]
+    fn a_check_is_required_unless_the_scenario_has_no_use_for_it() {
+        let [errors, loss, peers] = [
+            "error-level-skipped",
+            "loss-skipped-for-writes",
+            "no-peer-messages",
+        ];
+        for (events, checker, leaves_nodes_down, expected) in [
+            (&[errors][..], "liveness", false, true),
+            (&[errors], "never", false, false),
+            (&[errors], "liveness", true, false),
+            (&[loss], "liveness", false, true),
+            (&[loss, "no-workload"], "liveness", false, false),
+            (&[peers, "client-side-routing"], "liveness", false, true),
+            (&[peers], "liveness", false, false),
+        ] {
+            let mut result = valid_run(events, checker);
+            result.require_omissions(leaves_nodes_down);
+            let is_required = result.claims.values().any(|claim| claim.is_required);
+            assert_eq!(is_required, expected, "{events:?} with {checker}");
+        }
+    }
+
+    #[test]
+    fn a_required_omission_is_read_back_unchanged() {
+        let mut result = valid_run(&[UNSEEN_RESTARTS_UNTESTED], "liveness");
+        result.note_gap(UNSEEN_RESTARTS, "no test passed across it".to_string());
+        result.require_claim(UNSEEN_RESTARTS, "");
+        let read = RunResult::from_line(result.to_line().as_bytes()).unwrap();
+        assert_eq!(read.claims, result.claims);
+    }
 
     #[test]
     fn each_omitted_check_can_be_accepted_by_its_name() {

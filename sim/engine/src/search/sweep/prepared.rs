@@ -14,8 +14,8 @@ use super::{
     records::RecordLog,
     report_options::ReportOptions,
     runner::{Execution, Runner, StopReason},
-    schedule::{ScheduledRun, expectations},
-    selection::{DEFAULT_SEED_COUNT, MAX_SEEDS, Selection, load_entries},
+    schedule::{DEFAULT_SEED_COUNT, ScheduledRun, expectations},
+    selection::{MAX_SEEDS, Selection, load_entries},
     settings::{Settings, SweepOptions},
     shrinking::shrink_examples,
 };

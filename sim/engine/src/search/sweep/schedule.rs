@@ -2,7 +2,7 @@
 //!
 //! This needs only the manifest and no scenario files, so a merge can compute the same list.
 
-use super::{selection::DEFAULT_SEED_COUNT, shard::Shard};
+use super::shard::Shard;
 use serde::{Deserialize, Serialize};
 use squall_report::SelectedScenario;
 use squall_scenario::{
@@ -10,6 +10,9 @@ use squall_scenario::{
     probe::{FailedProbe, Measurements},
 };
 use std::{collections::BTreeMap, ops::Range, path::PathBuf};
+
+/// The default number of seeds for each scenario.
+pub const DEFAULT_SEED_COUNT: u64 = 20;
 
 /// The manifest's entry for one scenario or plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

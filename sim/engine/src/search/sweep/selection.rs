@@ -4,7 +4,7 @@ use super::{
     error::SweepError,
     event::{OnEvent, SweepEvent},
     owner::{Owner, Owners, tested_program},
-    schedule::ScenarioEntry,
+    schedule::{DEFAULT_SEED_COUNT, ScenarioEntry},
     shard::Shard,
 };
 use crate::{
@@ -30,9 +30,6 @@ use std::{
 /// The maximum number of seeds in one sweep. The limit exists because the list of runs is held in
 /// memory.
 pub const MAX_SEEDS: u64 = 2_000_000;
-
-/// The default number of seeds for each scenario.
-pub const DEFAULT_SEED_COUNT: u64 = 20;
 
 /// The scenarios and seeds of a new sweep.
 #[derive(Clone, Debug)]

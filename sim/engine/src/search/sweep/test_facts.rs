@@ -10,7 +10,7 @@ use squall_scenario::{Places, held_places};
 use std::collections::BTreeSet;
 
 /// The calls that runtimes try, but never need.
-const PROBES: [&str; 2] = ["pkey_alloc(", "statx("];
+const PROBES: [&str; 3] = ["pkey_alloc(", "statx(", "openat(O_TMPFILE|O_EXCL)"];
 
 /// The facts about one run of a test program.
 #[derive(Default, Serialize, Deserialize)]

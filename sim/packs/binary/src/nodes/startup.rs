@@ -51,7 +51,8 @@ impl LocalPorts {
 /// Lists the calls that failed because Squall lacks them, if any could explain a crash.
 pub(crate) fn unavailable_note(calls: &UnavailableCalls) -> Option<String> {
     // The C library, libuv and Rust's standard library try this once, and then use `stat`.
-    let is_probe = |call: &&str| call.starts_with("statx(") && call.ends_with("(1x)");
+    let is_stat = |call: &str| call.starts_with("statx(") && call.ends_with("(1x)");
+    let is_probe = |call: &&str| is_stat(call) || call.starts_with("openat(O_TMPFILE|O_EXCL)");
     let summary = calls.summary()?;
     let rest = Vec::from_iter(summary.split(", ").filter(|it| !is_probe(it))).join(", ");
     (!rest.is_empty()).then(|| format!("calls that Squall does not provide: {rest}"))

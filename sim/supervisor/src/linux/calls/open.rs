@@ -133,7 +133,13 @@ pub(super) fn open_existing(
         _ if has(libc::O_CREAT | libc::O_EXCL) => Errno::EEXIST,
         _ if has(libc::O_TMPFILE) => {
             super::refusals::unnamed_file(k, &location.path(), status.volume, flags);
-            return Err(unavailable(Errno::EOPNOTSUPP, "O_TMPFILE"));
+            // Libraries create their scratch files with both flags, and always have a fallback.
+            let option = if has(libc::O_EXCL) {
+                "O_TMPFILE|O_EXCL"
+            } else {
+                "O_TMPFILE"
+            };
+            return Err(unavailable(Errno::EOPNOTSUPP, option));
         }
         (libc::S_IFDIR, _) if writes || has(libc::O_CREAT) => Errno::EISDIR,
         (libc::S_IFDIR, _) => {

@@ -5,7 +5,7 @@ use super::{
     go_table::GoTable,
     module::guarded,
 };
-use crate::fingerprint::SourceList;
+use crate::program::SourceList;
 use addr2line::gimli::{Dwarf, Unit};
 use std::{
     ffi::OsStr,
