@@ -1,6 +1,7 @@
 """`run.py SQUALL [MODULE...]` runs CPython's tests under the supervisor, and compares the failures with failures.toml."""
 
 import json
+import os
 import re
 import subprocess
 import sys
@@ -52,7 +53,9 @@ def run_node(squall: str, module: str, first: int) -> tuple[str, str]:
         Path(work, "system.yaml").write_text(json.dumps(system))
         Path(work, "scenario.yaml").write_text(json.dumps(SCENARIO))
         command = [squall, "run", "scenario.yaml", "--system", "system.yaml", "--save"]
-        run = subprocess.run(command, cwd=work, capture_output=True, text=True, check=False)
+        # A test there needs the watchdog to interrupt a loop, which a fast CPU finishes within the default limit.
+        watchdog = {"SQUALL_WATCHDOG": "1"} if module == "test_threading" else {}
+        run = subprocess.run(command, cwd=work, env=os.environ | watchdog, capture_output=True, text=True, check=False)
         logs = Path(work, "reports/runs").rglob("n1.log")
         return "".join(log.read_text(errors="replace") for log in logs), run.stderr + run.stdout
 

@@ -47,9 +47,9 @@ copies 'java Copy'
 
 cp -r "$root/.ci/programs/test-command/go" "$work/go" && cd "$work/go"
 export CGO_ENABLED=0
-expect_exit 1 squall test --count 200 -- go test -run TestWithdraw
+expect_exit 1 squall test --count 200 -- go test -race=false -run TestWithdraw
 expect_output 'the balance is -40'
-GOAMD64=v3 squall test --env FIXED=1 --count 10 --cpu-model x86-64-v3 -- go test ./...
+GOAMD64=v3 squall test --env FIXED=1 --count 10 --cpu-model x86-64-v3 -- go test -race=false ./...
 
 mkdir "$work/python" && cd "$work/python"
 cp "$root/sim/init/tests/server.py" .

@@ -6,7 +6,7 @@ use squall_history::stream;
 
 const RESTART: &str = "{ at: 1s, kill: { target: n1, restart_after: 500ms } }";
 const RESET: &str = "{ at: 1s, reset-connections: { target: n1, links: all } }";
-const PAUSE: &str = "{ at: 1s, pause: { target: n1, for: 400ms } }";
+const PAUSE: &str = "{ at: 1s, pause: { target: n1, for: 600ms } }";
 const DELAY: &str = "{ at: 1s, delay: { target: n1, links: all, by: 300ms, for: 2s } }";
 
 /// Writes a key before the fault at 1 s, and reads it during the outage.

@@ -51,7 +51,7 @@ case "${RUSTFLAGS-unset}: $*" in
 esac
 if [ -e "$program" ]; then echo "Reusing the cached build"; else echo "Compiling squall"; fi
 mkdir -p "${program%/*}"
-cp "$HOME/built" "$program"
+install "$HOME/built" "$program"
 "#;
 
 /// The `PATH` of a machine on which neither Rust nor Squall is installed.

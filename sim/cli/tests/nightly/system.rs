@@ -26,6 +26,10 @@ fn project() -> Site {
         "my system/node.yaml",
         &shipped.replace("binary: squall-node", keys),
     );
+    site.write(
+        "my system/other.yaml",
+        &shipped.replace("name: squall-node", "name: other"),
+    );
     site.write("notes.txt", "notes\n");
     site.write(
         "my system/node.known-failures.yaml",

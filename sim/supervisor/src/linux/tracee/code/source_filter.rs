@@ -1,8 +1,8 @@
 //! Decides by its path whether a source file's lines are measured.
 
 /// Parts of the paths of standard libraries, dependencies and generated code.
-const FOREIGN_PARTS: &str = "/.conan /_/ /_deps/ /git/checkouts/ /go-build /gocode/ /include/c++/ \
-    /pkg/mod/ /registry/src/ /runtime/cgo/ /rust/deps/ /rustc- /rustc/ /rustlib/ /sysdeps/ \
+const FOREIGN_PARTS: &str = "/.conan /_/ /_deps/ /cargo/registry/ /git/checkouts/ /go-build /gocode/ \
+    /include/c++/ /pkg/mod/ /registry/src/ /runtime/cgo/ /rust/deps/ /rustc- /rustc/ /rustlib/ /sysdeps/ \
     /sysroot/ /third-party/ /third_party/ /usr/include/ /usr/lib/ /usr/local/include/ /vcpkg \
     /vendor/ /_cgo /cgo- .pb. @v";
 
@@ -123,6 +123,11 @@ mod tests {
         for (go_root, path, is_own) in [
             (None, "/usr/src/app/net/conn.c", true),
             (None, "/usr/bin/../lib/gcc/../../include/stdio.h", false),
+            (
+                None,
+                "/cargo/registry/25cdd57f/memchr-2.8.3/src/lib.rs",
+                false,
+            ),
             (None, "/rustc/59807616/library/core/src/ptr/mod.rs", false),
             (
                 None,
