@@ -60,8 +60,10 @@ pub(super) fn assert_failure_is_read_whole(source: &str) {
     let mut expected = documents(source).remove(0)["violations"].take();
     for violation in expected.as_array_mut().unwrap() {
         let violation = violation.as_object_mut().unwrap();
-        let current = violation.remove("standard_kind").unwrap();
-        violation.insert("kind".to_string(), current);
+        // Releases before 9fb6c684 stored the former name in `kind`.
+        if let Some(current) = violation.remove("standard_kind") {
+            violation.insert("kind".to_string(), current);
+        }
         // Releases wrote this constant for their predecessors.
         violation.remove("faults_seem_unrelated");
     }
