@@ -48,7 +48,8 @@ fn a_sweep_keeps_its_bug_and_its_known_failure() {
         assert_contains(now, recorded.pointer(path).expect(path), path);
     }
     let known = "merge sweep-frozen --known-failures known/frozen.yaml";
-    assert!(stdout(&dir, known, 0).contains("TICKET-11"));
+    // These records leave the failed step open, as they did in their release.
+    assert!(stdout(&dir, known, 4).contains("TICKET-11"));
 }
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
