@@ -25,7 +25,7 @@ faults:
   - { at: 3500ms, restart: { target: all } }";
     let found = [
         "n3 seems not to have rejoined",
-        "with only the faults before 3.499",
+        "a later restart cures the node. This run ends its faults at 3.499s",
     ];
     for (behavior, code, parts) in [
         ("goes-silent", 1, &found[..]),
@@ -37,6 +37,15 @@ faults:
         let project = project(behavior, "setup: []");
         project.scenario(4, &[scenario]);
         project.expect("run s.yaml --system system.yaml", code, parts);
+    }
+    // Nor does a bug that every power loss exposes.
+    for (behavior, parts) in [
+        ("goes-silent", &found[..]),
+        ("correct", &["`power-loss` exposed"]),
+    ] {
+        let project = project(behavior, "setup: []\nenv: { UNSYNCED_NAME: '1' }");
+        project.scenario(4, &[scenario]);
+        project.expect("run s.yaml --system system.yaml", 1, parts);
     }
 }
 
@@ -57,7 +66,7 @@ faults:
 }
 
 /// Returns the results of the only sweep in `reports`.
-fn records(project: &Project, reports: &str) -> Vec<RunResult> {
+pub fn records(project: &Project, reports: &str) -> Vec<RunResult> {
     let files = crate::support::files_below(&project.path().join(reports).join("runs"));
     let file = files.iter().find(|file| file.ends_with("records.jsonl"));
     let lines = std::fs::read_to_string(file.unwrap()).unwrap();
@@ -66,32 +75,26 @@ fn records(project: &Project, reports: &str) -> Vec<RunResult> {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn a_doubt_costs_less_than_a_second_run_with_or_without_its_checkpoint() {
+fn the_saved_run_of_a_failed_branch_replays_its_violation() {
     let scenario = "cluster: { nodes: 3 }
 workloads: [register: { clients: 1, keys: 1, think: 60ms }]
+liveness: { within: 3s, overtime: 1s }
 faults:
-  - { at: 8s, partition: { isolate: n3, for: 700ms } }
-  - { at: 9500ms, restart: { target: all } }";
-    let sweep = |behavior: &str, seeds: &str| {
-        let project = project(behavior, "setup: []");
-        project.scenario(10, &[scenario]);
-        let line = "sweep s.yaml --system system.yaml --jobs 1 --recheck 0% --reports r --seeds";
-        project.expect(&format!("{line} {seeds}"), 0, &[]);
-        let record = records(&project, "r").pop().unwrap();
-        let doubts = record.events.get("node-in-doubt").copied();
-        (doubts, record.work, record.digest)
-    };
-    let (doubts, usual, _) = sweep("correct", "1..2");
-    assert_eq!(doubts, None);
-    // The first run of a job leaves no checkpoint.
-    let branched = sweep("silent-for-a-while", "0..2");
-    assert_eq!(branched, sweep("silent-for-a-while", "1..2"));
-    let (doubts, work, _) = branched;
-    assert_eq!(doubts, Some(1));
+  - { at: 1s, partition: { isolate: n3, for: 700ms } }
+  - { at: 3500ms, restart: { target: all } }";
+    let project = project("goes-silent", "setup: []");
+    project.scenario(4, &[scenario]);
+    let sweep = "sweep s.yaml --system system.yaml --count 1 --cause-share 0% --reports r";
+    project.expect(sweep, 1, &["lost-tolerance"]);
+    let saved = records(&project, "r").pop().unwrap().kept.unwrap();
+    let plan = std::fs::read_to_string(project.path().join(&saved).join("plan.yaml")).unwrap();
     assert!(
-        (usual..usual * 3 / 2).contains(&work),
-        "{work} after {usual}"
+        plan.contains("partition:") && !plan.contains("restart:"),
+        "{plan}"
     );
+    let replay = format!("replay {saved} --system system.yaml");
+    let output = project.expect(&replay, 1, &["no longer survives the loss of n2"]);
+    assert!(!output.contains("This run ends its faults"), "{output}");
 }
 
 #[test]
@@ -125,7 +128,7 @@ fn a_restart_of_an_unready_node_does_not_hide_it() {
     );
     let kill = |at| format!("{{ at: {at}, kill: {{ target: n2, restart_after: 100ms }} }}");
     let partition = "{ at: 1500ms, partition: { isolate: n3, for: 5s } }";
-    let found = ["n2 worked earlier", "with only the faults before 5.999"];
+    let found = ["n2 worked earlier", "This run ends its faults at 5.999s"];
     for (later, code, parts) in [
         (kill("6s"), 1, &found[..]),
         (format!("{partition}, {}", kill("6s")), 1, &found),

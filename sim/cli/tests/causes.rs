@@ -114,7 +114,7 @@ fn cheap_repeats_are_not_saved_and_do_not_end_a_sweep() {
     project.expect(&sweep, 1, &["6 failed"]);
     let is_saved = |name| project.path().join("reports/latest").join(name).exists();
     assert_eq!(
-        ["c", "d", "e", "f"].map(is_saved),
+        ["a", "b", "e", "f"].map(is_saved),
         [true, false, false, true]
     );
 }

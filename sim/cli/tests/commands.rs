@@ -37,6 +37,7 @@ mod docs;
 mod empty_runs;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod entries;
+mod exam;
 mod fail_fast;
 mod faults;
 mod feedback;

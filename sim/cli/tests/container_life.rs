@@ -376,7 +376,7 @@ fn other_nodes_change_a_volume_on_a_disk_and_restart_if_it_loses_an_open_file() 
         format!("backup: {{ count: 1, depends_on: {{ db: started }}, args: [-c, '{script}'] }}");
     let check = "seen: { on: db, run: [sh, -c, 'cd /store/d; echo $(cat b) $(readlink l) $(stat -c %a b) $(ls).'] }";
     let project = shared_volume(&others, check);
-    let output = project.run(LOSE_DB, &[], 0);
+    let output = project.run(&format!("{LOSE_DB}\nexam: []"), &[], 0);
     assert_has(
         &output,
         &["ab a 640 b l.", "one of its open files has lost power"],

@@ -23,7 +23,7 @@ checks:
 ";
 
 fn project(system: &str) -> Project {
-    let project = Project(tempfile::tempdir().unwrap());
+    let project = Project(tempfile::tempdir().unwrap(), "");
     project.write(
         "system.yaml",
         &format!("format: 1\nname: d\nsetup: []\n{system}\n"),
@@ -73,7 +73,8 @@ checks: { names: { run: [sh, -c, 'echo sees {peers} $(getent ahosts n2 | grep ST
     let faults = "faults:
   - { at: 1s, kill: { target: all, restart_after: 100ms, address: reused } }
   - { at: 3s, restart: { target: n1, address: new } }
-  - { at: 5s, stop: { target: n2, grace: 100ms, address: reused } }";
+  - { at: 5s, stop: { target: n2, grace: 100ms, address: reused } }
+exam: []";
     project.scenario(6, &[IDLE, faults]);
     project.expect(RUN, 0, &[]);
     assert_eq!(

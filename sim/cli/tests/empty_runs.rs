@@ -10,16 +10,23 @@ const SWEEP: &str = "sweep s.yaml --system system.yaml --count 2 --jobs 1";
 const LOAD: &str = "workloads: [register: { clients: 1, keys: 1, think: 200ms }]\n";
 const RESTART: &str = "faults: [{ at: 1s, kill: { target: { role: b }, restart_after: 10ms } }]\n";
 
-/// A directory with the program `register.c`.
-pub struct Project(pub TempDir);
+/// The line of a system file for a program that does not keep its data through a restart.
+pub const VOLATILE: &str = "exam: [quorum, leaders]\n";
+
+/// A directory with the program `register.c`, and the keys that its system file always has.
+pub struct Project(pub TempDir, pub &'static str);
 
 impl Project {
     pub fn new() -> Project {
-        Project::with_program(include_str!("empty_runs/register.c"))
+        Project::volatile(include_str!("empty_runs/register.c"))
+    }
+
+    pub fn volatile(source: &str) -> Project {
+        Project(Project::with_program(source).0, VOLATILE)
     }
 
     pub fn with_program(source: &str) -> Project {
-        let project = Project(tempfile::tempdir().unwrap());
+        let project = Project(tempfile::tempdir().unwrap(), "");
         project.write("register.c", source);
         let mut cc = Command::new("cc");
         cc.args(["-o", "register", "register.c"])
@@ -40,7 +47,7 @@ impl Project {
         let start = "format: 1\nname: r\nbinary: ./register\nports: { client: 80 }\nprotocol: http\n\
             http: { register: { read: 'GET /{key}', write: { method: PUT, path: '/{key}={value}', \
             body: '' } } }";
-        self.write("system.yaml", &format!("{start}\n{keys}\n"));
+        self.write("system.yaml", &format!("{start}\n{}{keys}\n", self.1));
     }
 
     /// Describes a working node, and two nodes of the role `b` with these keys.
@@ -454,7 +461,7 @@ fn a_shard_without_keys_is_ready_and_loss_on_its_idle_links_is_a_gap() {
 
 #[test]
 fn a_scenario_whose_only_fault_has_no_effect_is_unknown() {
-    let project = Project(tempfile::tempdir().unwrap());
+    let project = Project(tempfile::tempdir().unwrap(), "");
     let fault = "faults: [{ at: 0s, reset-connections: { target: all, links: all } }]";
     project.write("s.yaml", &quick("s", fault));
     let line = "sweep s.yaml --seeds 0..3 --jobs 1";

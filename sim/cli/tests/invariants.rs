@@ -90,11 +90,13 @@ fn values_that_could_not_show_the_effect_of_a_fault_are_not_a_pass() {
         r"same: { matches: 'index (?<index>\d+) hash (?<hash>\d+)', agree: hash, per: index }";
     let kill = "faults: [{ at: 1s, kill: { target: n2, restart_after: 100ms } }]";
     let script = |hash| {
-        format!("test -e old || echo index 0 hash 0; : >old; sleep 4; echo index 7 hash {hash}")
+        let first = "test -e old || echo index 0 hash 0; : >old; sync";
+        format!("{first}; sleep 4; echo index 7 hash {hash}")
     };
     let project = Project::with(&script("f$1"), &[rule], kill);
     let reason = ["`same` was not tested: no value of a restarted node was compared"];
     project.expect("run s.yaml", UNKNOWN, &reason);
+    // The run ends before the nodes that the exam has restarted print a value.
     project.script(&script("5"));
     project.expect("run s.yaml", 0, &[]);
 }

@@ -1,6 +1,6 @@
 //! Tests that errors must return to their level without faults, and that slow is not stuck.
 
-use crate::empty_runs::Project;
+use crate::empty_runs::{Project, VOLATILE};
 use std::fs;
 
 const RUN: &str = "run s.yaml --system system.yaml";
@@ -18,7 +18,7 @@ pub(crate) fn project(modes: &[&str], target: &str, keys: &[&str]) -> Project {
     let project = Project::with_program(include_str!("recovery/server.c"));
     let role = |(index, mode)| format!("r{index}: {{ count: 1, args: [{mode}] }}");
     let roles = Vec::from_iter(modes.iter().enumerate().map(role)).join(", ");
-    project.write("system.yaml", &format!("{SYSTEM}nodes: {{ {roles} }}\n"));
+    project.write("system.yaml", &format!("{SYSTEM}{VOLATILE}nodes: {{ {roles} }}\n"));
     let fault =
         format!("faults: [{{ at: 1s, kill: {{ target: {target}, restart_after: 10ms }} }}]\n");
     // The nodes do not replicate.

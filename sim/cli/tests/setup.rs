@@ -1,5 +1,6 @@
 //! Tests of the commands and the parameters of system files.
 
+use crate::empty_runs::VOLATILE;
 use crate::support::{expect_exit, files_below, squall, text};
 use std::{collections::BTreeSet, fs, process::Command};
 use tempfile::TempDir;
@@ -39,7 +40,7 @@ impl Project {
             http: { register: { read: 'GET /{key}', write: { method: PUT, path: '/{key}={value}', \
             body: '' } } }\n\
             nodes: { a: { count: 1 }, b: { count: 1, clients: false, ports: { client: 80 } } }";
-        self.write("system.yaml", &format!("{start}\n{keys}\n"));
+        self.write("system.yaml", &format!("{start}\n{VOLATILE}{keys}\n"));
     }
 
     fn scenario(&self, keys: &str) {

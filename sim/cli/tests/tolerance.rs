@@ -76,16 +76,15 @@ fn a_later_restart_does_not_hide_a_follower_that_was_left_out() {
         ("correct", partition, &restart("n1"), ""),
     ] {
         configure(&project, behavior, 3, "", "");
-        // This leaves one trial at the end. The server would leave out the node that it cuts off.
-        let keys = format!("faults: [{first}, {second}]\nrepeat_early_faults: true");
+        let keys = format!("faults: [{first}, {second}]");
         project.scenario(14, &["cluster: { nodes: 3 }\n", LOAD, &keys]);
         let (code, parts) = match violation {
             "" => (0, vec![]),
-            _ => (1, vec![violation, "with only the faults before 1"]),
+            _ => (1, vec![violation, "This run ends its faults at 1"]),
         };
         project.expect(RUN, code, &parts);
         let check = format!("check {} --system system.yaml", trials(&project).0);
-        project.expect(&check, code, &parts);
+        project.expect(&check, code, &parts[..parts.len().min(1)]);
     }
 }
 
@@ -214,7 +213,7 @@ fn full_every_run_of_a_swarm_of_commands_tests_a_loss() {
     configure_command(&project, "left-out", "singleton");
     let keys = "allow_early_faults: true\nallow_untested: [faults]\n";
     project.scenario(3, &[load, PARTITION, keys]);
-    let line = "\nunchecked   the loss of a node was not checked, because no write or command";
+    let line = "\nunchecked   the exam's part `quorum` was not completed, because no write";
     project.expect(RUN, 0, &[line]);
 }
 

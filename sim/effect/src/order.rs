@@ -1,7 +1,7 @@
 //! Orders: the effects whose changes another part of the run makes, as the run unfolds.
 
 use crate::{MessageRule, Preemption};
-use squall_history::{Event, NodeId, Party};
+use squall_history::{Event, ExamPart, NodeId, Party};
 use std::time::Duration;
 
 /// An order to the cluster, the clients, a system file's commands, the supervisor or the proxy.
@@ -18,6 +18,9 @@ pub enum Order {
         /// The nodes that receive them.
         through: Vec<Party>,
     },
+    /// Ends the active faults, and examines the nodes. Without any part, it has all that the system
+    /// guarantees.
+    Exam(Vec<ExamPart>),
     /// Runs an action of the system file.
     Action {
         /// The action's name.

@@ -1,6 +1,5 @@
 //! The reruns that set the verdict on a run.
 
-pub(crate) mod cures;
 pub(crate) mod error_control;
 pub(crate) mod failed_tests;
 mod fault_periods;

@@ -1,15 +1,16 @@
 //! Looks for violations behind the first one that each checker reports, so that a known failure
 //! does not hide them.
 //!
-//! Each independent part of the state is checked on its own. A checker may push findings into a sink
+//! Each stage of an exam, and each independent part of the state, is checked on its own. A checker may push findings into a sink
 //! and continue. If it stops at one, the offending result is withdrawn, and the checker runs again. A
 //! history stays true without a result, so whatever the checker finds then is a real violation.
 
 use crate::run::CheckedRun;
 use squall_collections::{Collect, DynSort};
-use squall_history::{Entry, EntryKind, Notice, Op, OpId};
+use squall_history::{Entry, EntryKind, Notice, Op, OpId, View, exam_part_at};
 use squall_judge::{
-    Checker, Finding, Sink, Verdict, Witness, all_checkers, finding_of, without_minimization,
+    Checker, Finding, Sink, Verdict, Witness, all_checkers, finding_of, histories_for,
+    without_minimization,
 };
 use squall_report::RunResult;
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,7 +36,10 @@ pub(crate) fn add_later_violations(record: &mut RunResult, checked: &CheckedRun,
         let mut seen = BTreeSet::from([first.summary.clone()]);
         let mut add = |finding: &Finding| {
             if seen.insert(finding.witness.summary.clone()) {
-                record.add_later_finding(finding);
+                record.add_later_in(
+                    exam_part_at(&checked.run.history, finding.witness.at),
+                    finding,
+                );
             }
             true
         };
@@ -113,16 +117,26 @@ fn search(
     false
 }
 
-/// Returns the histories of the parts that `checker` can check on their own.
+/// Returns the histories of the stages and parts that `checker` can check on their own.
 fn split<'c>(
     checked: &'c CheckedRun,
     checker: &Checker,
-) -> Box<dyn Iterator<Item = Vec<Entry>> + 'c> {
-    let own = checked.pack.checkers();
-    let history = &checked.run.history;
-    match parts(history)
-        .filter(|parts| parts.own.len() > 1 && own.iter().any(|own| own.name == checker.name))
-    {
+) -> impl Iterator<Item = Vec<Entry>> + use<'c> {
+    let is_own = checked
+        .pack
+        .checkers()
+        .iter()
+        .any(|own| own.name == checker.name);
+    let stages = View::new(&checked.run.history).stages();
+    let histories = histories_for(checker, &checked.run.history, &stages);
+    let histories = Vec::from_iter(histories.into_iter().map(<[Entry]>::to_vec));
+    histories
+        .into_iter()
+        .flat_map(move |history| split_parts(history, is_own))
+}
+
+fn split_parts(history: Vec<Entry>, may_split: bool) -> Box<dyn Iterator<Item = Vec<Entry>>> {
+    match parts(&history).filter(|parts| may_split && parts.own.len() > 1) {
         Some(Parts { own, shared }) => Box::new(own.into_values().map(move |mut indexes| {
             indexes.extend(&shared);
             indexes.dyn_sort();
@@ -131,7 +145,7 @@ fn split<'c>(
                 .map(|index| history[index].clone())
                 .collect()
         })),
-        None => Box::new(std::iter::once(history.to_vec())),
+        None => Box::new(std::iter::once(history)),
     }
 }
 

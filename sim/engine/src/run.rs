@@ -21,6 +21,7 @@
 //! ```
 
 mod detect;
+mod early_exam;
 mod monitor;
 pub(crate) mod recording;
 mod rerun;
@@ -31,6 +32,7 @@ mod stacks;
 
 pub(crate) use crate::decide::failed_tests::TrialJob;
 pub(crate) use detect::first_violation;
+pub use early_exam::{EarlyEnd, FailedBranch, examine_early};
 pub use monitor::StopAt;
 pub use recording::Recording;
 pub(crate) use recording::TestedCause;

@@ -84,7 +84,7 @@ const RESTART: &str = "{ at: 600ms, restart: { target: n1 } }";
 /// Returns the time at which a fault of the plan killed the node.
 fn killed_at(history: &History) -> Option<SimTime> {
     history.iter().find_map(|entry| match &entry.what {
-        EntryKind::Effect(it) if it.change == EffectChange::Kill && !it.fault.is_heal() => {
+        EntryKind::Effect(it) if it.change == EffectChange::Kill && it.fault.kind == "restart" => {
             Some(entry.t)
         }
         _ => None,

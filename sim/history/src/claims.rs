@@ -69,14 +69,16 @@ pub const REGRESSIONS: &str = "regressions/";
 pub const OF_ANY_SCENARIO: [&str; 4] = [WRITES, RESPONSES, CRASH_POINTS, MOST_RUNS];
 
 /// The checks that a run may have to omit. Most are named after the event that marks the omission.
-pub const OMITTED_CHECKS: [&str; 12] = [
+pub const OMITTED_CHECKS: [&str; 14] = [
     "disk-recovery-untested",
     "error-level-skipped",
+    "exam/leaders",
+    "exam/power-loss",
+    "exam/quorum",
+    "exam/restart",
     "faults-not-held",
     HEALTH_SKIPPED,
     "isolation-untested",
-    "loss-skipped-for-members",
-    "loss-skipped-for-writes",
     "no-peer-messages",
     "restart-without-disk-read",
     TOLERANCE,

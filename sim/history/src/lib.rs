@@ -42,6 +42,7 @@ mod effect;
 mod entry;
 mod error_level;
 mod event;
+mod exam;
 mod execution;
 mod expectation;
 mod file_calls;
@@ -87,6 +88,10 @@ pub use effect::{Change as EffectChange, Effect, EffectResult, FaultRef, Link, P
 pub use entry::{AvailableUntil, Entry, EntryKind, EventLimit, History};
 pub use error_level::{ErrorCount, ErrorLevel, ErrorSample};
 pub use event::{CustomEvent, Event, EventKind, EventOrigin, EventSubject, general_events};
+pub use exam::{
+    ExamMark, ExamPart, Setback, Stage as ExamStage, exam_mark, exam_part_at, has_stages, stage_at,
+    stages as exam_stages, without_exam,
+};
 pub use execution::{
     Conclusion, ExecutionRecord, ExecutionStatus, ExperimentResult, FailedTest, OutageSign, Period,
     Reply, Ruling, SlowResponses, Variation,

@@ -1,4 +1,4 @@
-//! The trials that show whether a cluster tolerates the loss of nodes again after the faults.
+//! The trials with which an exam shows whether a cluster tolerates the loss of nodes.
 
 use crate::{NodeId, format_duration};
 use serde::{Deserialize, Serialize};
@@ -11,7 +11,7 @@ pub struct Loss {
     pub lost: Vec<NodeId>,
     /// The other nodes of their role, or the other voters.
     pub needed: Vec<NodeId>,
-    /// The node among `needed` that reports or seems to be the leader.
+    /// The node that reports or seems to be the leader when the trial begins.
     pub leader: Option<NodeId>,
 }
 
@@ -73,6 +73,7 @@ impl LossStep {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LossRun {
     /// The plan has no faults, and ends with only this trial, which waits as long as any recovery may take.
+    /// If it [cuts off the leader](Loss::has_leader), so do the other trials of its part.
     Control(Loss),
     /// The plan is unchanged, but this trial waits as long.
     Extended(LongTrial),
@@ -85,6 +86,8 @@ pub enum LossRun {
 pub struct LongTrial {
     /// The nodes that it cuts off.
     pub loss: Loss,
+    /// The number of trials that precede it in its run.
+    pub number: usize,
     /// The least time to wait after the loss. It derives from the failover in a run without faults.
     pub failover_limit: Duration,
 }
@@ -109,6 +112,12 @@ pub fn list_nodes(nodes: &[NodeId]) -> String {
 }
 
 impl Loss {
+    /// Returns whether the leader is among the lost nodes, so that another must take over.
+    pub fn has_leader(&self) -> bool {
+        self.leader
+            .is_some_and(|leader| self.lost.contains(&leader))
+    }
+
     /// Writes a phrase that follows the name of the first lost node.
     pub(crate) fn describe(&self, step: LossStep, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let time = |nanos: u64| format_duration(Duration::from_millis(nanos.div_ceil(1_000_000)));

@@ -2,6 +2,7 @@
 
 use crate::consensus_message::ConsensusMessage;
 use crate::error_level::ErrorLevel;
+use crate::exam::ExamMark;
 use crate::log_summary::LogSummary;
 use crate::loss::{Loss, LossStep};
 use crate::places::PlaceProfile;
@@ -52,7 +53,9 @@ pub enum Notice {
         /// The places.
         profile: Box<PlaceProfile>,
     },
-    /// A trial after the faults has made a step.
+    /// An exam has reached a point.
+    Exam(ExamMark),
+    /// A trial of the exam has made a step.
     Loss {
         /// The nodes that the trial cuts off.
         #[serde(flatten)]
@@ -77,7 +80,8 @@ pub enum Notice {
     Resent(Box<ResendRecord>),
     /// Their results have been compared with those of undisturbed runs.
     Compared(Box<Comparison>),
-    /// A rerun without the later faults has a violation of `liveness`, which those faults cure.
+    /// A rerun without the later faults has a violation of `liveness`, which those faults cure. Only
+    /// earlier releases record this.
     Cured {
         /// The time at which the faults of the rerun end.
         at: SimTime,
@@ -162,6 +166,7 @@ impl Notice {
             }
             Notice::Assertions(_)
             | Notice::Logs(_)
+            | Notice::Exam(_)
             | Notice::Cured { .. }
             | Notice::TooSlow { .. }
             | Notice::Unchecked(_) => None,
@@ -190,6 +195,7 @@ impl fmt::Display for Notice {
                 write!(f, "has been profiled (places: {})", profile.places.len())
             }
             Notice::Execution(record) => record.fmt(f),
+            Notice::Exam(mark) => mark.fmt(f),
             Notice::Loss { loss, step } => loss.describe(*step, f),
             Notice::GracefulRestart {
                 signalled, dropped, ..

@@ -75,9 +75,10 @@ pub struct RunStats {
 }
 
 impl RunStats {
-    /// Computes the statistics of `history`.
+    /// Computes the statistics of `history`. Of its closing exam, only the time counts.
     pub fn of(history: &[Entry]) -> RunStats {
         let mut builder = StatsBuilder::default();
+        let history = crate::without_exam(history);
         history.iter().for_each(|entry| builder.observe(entry));
         builder.finish()
     }

@@ -105,6 +105,15 @@ impl<O: Debug, A: Debug, H: Debug> Debug for View<'_, O, A, H> {
 }
 
 impl View<'_> {
+    /// Returns the [stages](crate::exam_stages) of the history, or none if it has no closing exam.
+    pub fn stages(&self) -> Vec<crate::ExamStage> {
+        if crate::has_stages(self.entries.iter()) {
+            crate::exam_stages(self.entries.iter())
+        } else {
+            Vec::new()
+        }
+    }
+
     /// Returns a value that is computed by `make` on the first call and then cached.
     ///
     /// A service's checkers use this to share one typed representation of the history.

@@ -46,6 +46,7 @@ mod disk_errors;
 mod dropped_requests;
 mod early_faults;
 mod empty_run;
+mod exam;
 mod failing_writes;
 mod finding;
 mod lasting_errors;
@@ -84,12 +85,13 @@ pub use available::CLIENTS_IDLE;
 pub use checker::{AppliesFn, CheckFn, Checker};
 pub use early_faults::{EARLY_FAULTS_ALLOWED, EarlyFaults, check_fault_times, find_early_faults};
 pub use empty_run::{CONVERGENCE, EARLY_FAULTS, EMPTY_RUN, FAULTS_UNNOTICED, check_empty_run};
+pub use exam::histories_for;
 pub use failing_writes::{failing_writes, frequent_errors};
 pub use finding::Finding;
 pub use leadership::{Elections, LEADERSHIP_DUE};
 pub use liveness::{
-    DELIVERED_LATE, FINAL_READ_FAILED, FINAL_STATE_MISSING, OVERLOADED, OVERTIME_ENDED,
-    RECOVERED_LATE, is_rejection, unreadable::FAULT_FREE,
+    DELIVERED_LATE, FINAL_READ_FAILED, FINAL_STATE_MISSING, OVERLOADED, RECOVERED_LATE, WAIT_ENDED,
+    is_rejection, unreadable::FAULT_FREE,
 };
 pub use log_index_map::LogIndexMap;
 pub use model::{check_linearizable, check_linearizable_with, without_minimization};
@@ -114,5 +116,5 @@ pub use stall::{
     FAULTS_ABANDONED, FAULTS_HELD, RESTART_DID_NOT_HELP, RESTART_HELPED, nodes_with_disk_errors,
 };
 pub use symptom::{Symptom, SymptomKind, symptom_of, symptom_of_model, symptom_of_operation};
-pub use tolerance::{CURABLE, LOST_TOLERANCE, NOT_TOLERATED, describe_lost_tolerance};
+pub use tolerance::{LOST_TOLERANCE, NOT_TOLERATED};
 pub use verdict::{Blame, Verdict, VerdictKind, Witness, worst_verdict};

@@ -42,8 +42,15 @@ pub const RECOVERED_LATE: Event = Event::custom(&EventKind {
     about: "the service recovered, but only after `liveness.within`",
 });
 
-/// The event with which a run that has already failed gives up the rest of `liveness.overtime`.
-pub const OVERTIME_ENDED: Event = Event::custom(&EventKind {
+/// The event with which a run that has already failed stops waiting for its service.
+pub const WAIT_ENDED: Event = Event::custom(&EventKind {
+    name: "wait-ended",
+    subject: None,
+    about: "the run had already failed, so it stopped waiting and did not check the recovery",
+});
+
+/// The event with which a stored run of an earlier release gave up the rest of `liveness.overtime`.
+const OVERTIME_ENDED: Event = Event::custom(&EventKind {
     name: "overtime-ended",
     subject: None,
     about: "a node had crashed after the faults and was still down, so the run stopped waiting",
@@ -70,15 +77,22 @@ pub(crate) const CHECKER: Checker = Checker {
     about: "soon after the faults end, every client is served, a write succeeds and every replica \
             catches up",
     // A recording of a real cluster has no observations, no faults and no heal.
-    applies: &|view| view.observations().next().is_some(),
-    check: &|view| crate::stall::complete(view, check(view)),
+    applies: &|view| view.observations().next().is_some() && !has_event(view, WAIT_ENDED),
+    check: &|view| {
+        if has_event(view, WAIT_ENDED) {
+            return Verdict::Valid;
+        }
+        crate::stall::complete(view, check(view))
+    },
 };
 
+fn has_event(view: &View<'_>, wanted: Event) -> bool {
+    let mut entries = view.entries();
+    entries.any(|(_, it)| matches!(it.what, EntryKind::Event { event, .. } if event == wanted))
+}
+
 fn check(view: &View<'_>) -> Verdict {
-    let is_overloaded = || {
-        view.entries()
-            .any(|(_, it)| matches!(it.what, EntryKind::Event { event, .. } if event == OVERLOADED))
-    };
+    let is_overloaded = || has_event(view, OVERLOADED);
     match check_recovery(view) {
         // Every other violation is a missed deadline.
         Verdict::Invalid(witness) if witness.kind != "dead-replica" && is_overloaded() => {
@@ -186,6 +200,7 @@ fn check_recovery(view: &View<'_>) -> Verdict {
     let replicas = check_replicas(view, nodes, within, deadline);
     // Of equally bad verdicts, this selects the last.
     let all = [
+        crate::exam::check_returns(view),
         check_tolerance(view),
         unreadable::check_final_reads(view),
         writes,

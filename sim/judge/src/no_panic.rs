@@ -18,7 +18,7 @@ use crate::{
     symptom::symptom_of,
 };
 use rule::{Evidence, Rule};
-use squall_history::{Entry, EntryKind, Identity, IncidentKind, View};
+use squall_history::{Entry, EntryKind, Identity, IncidentKind, View, stage_at};
 
 pub use rule::NO_PANIC;
 
@@ -81,7 +81,7 @@ pub fn finding_of(checker: &'static str, witness: &Witness, history: &[Entry]) -
         let subject = never::subject(witness, history);
         return Finding { subject, ..plain };
     } else if checker != NO_PANIC {
-        let symptom = symptom_of(checker, witness, history);
+        let symptom = symptom_of(checker, witness, &stage_at(history, witness.at));
         return Finding { symptom, ..plain };
     }
     let mut all = program_findings(history).into_iter();

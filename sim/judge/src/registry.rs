@@ -1,7 +1,7 @@
 //! Lists the service-independent checkers, and runs them together with those of a service.
 
 use crate::{
-    Checker, Verdict, Witness, available, liveness, never, no_panic, prompt, quorum_writes,
+    Checker, Verdict, Witness, available, exam, liveness, never, no_panic, prompt, quorum_writes,
     replicas_equal,
 };
 use squall_history::View;
@@ -76,9 +76,10 @@ pub fn check_all(
     only: &[String],
     own: &'static [Checker],
 ) -> Vec<(&'static str, Verdict)> {
-    check_each(view, only, own)
-        .map(|(name, run_check)| (name, run_check()))
-        .collect()
+    let stages = view.stages();
+    let stages = exam::views(&stages);
+    let verdict = |checker: &Checker| (checker.name, verdict_of(checker, view, &stages, own));
+    selected(view, only, own).map(verdict).collect()
 }
 
 /// Returns the name of each checker that [`check_all`] would run, together with a closure that runs
@@ -88,21 +89,44 @@ pub fn check_each<'a>(
     only: &'a [String],
     own: &'static [Checker],
 ) -> impl Iterator<Item = (&'static str, impl FnOnce() -> Verdict + 'a)> + 'a {
-    let ended = view.is_complete();
-    let run_check = move |checker: &Checker| match run_checker(checker, view, own) {
-        // The checker was requested by name, but having nothing to check proves nothing.
-        Verdict::Valid if !(checker.applies)(view) => {
-            Verdict::Unknown("not applicable: there was nothing to check".to_string())
-        }
-        Verdict::Valid if !ended => Verdict::Unknown("the history is truncated".to_string()),
+    let check = move |checker| verdict_of(checker, view, &exam::views(&view.stages()), own);
+    selected(view, only, own).map(move |checker| (checker.name, move || check(checker)))
+}
+
+fn verdict_of(
+    checker: &Checker,
+    whole: &View<'_>,
+    stages: &[exam::StageView<'_>],
+    own: &[Checker],
+) -> Verdict {
+    let truncated = || Verdict::Unknown("the history is truncated".to_string());
+    let check = |view: &View<'_>| match run_checker(checker, view, own) {
         // The missing entries might have satisfied a checker that needs the whole history.
         Verdict::Invalid(it)
-            if !ended && !checker.prefix && !liveness::is_final(checker.name, &it, view) =>
+            if !view.is_complete()
+                && !checker.prefix
+                && !liveness::is_final(checker.name, &it, view) =>
         {
-            Verdict::Unknown("the history is truncated".to_string())
+            truncated()
         }
         verdict => verdict,
     };
+    match exam::check_stages(checker, whole, stages, check) {
+        // The checker was requested by name, but having nothing to check proves nothing.
+        Verdict::Valid if !(checker.applies)(whole) => {
+            Verdict::Unknown("not applicable: there was nothing to check".to_string())
+        }
+        Verdict::Valid if !whole.is_complete() => truncated(),
+        verdict => verdict,
+    }
+}
+
+/// Returns the applicable checkers, or those that `only` names or cannot do without.
+fn selected<'a>(
+    view: &'a View<'_>,
+    only: &'a [String],
+    own: &'static [Checker],
+) -> impl Iterator<Item = &'static Checker> + 'a {
     let wanted = move |checker: &&'static Checker| match only {
         [] => (checker.applies)(view),
         only => {
@@ -111,9 +135,7 @@ pub fn check_each<'a>(
                 || (checker.name == no_panic::CHECKER.name && no_panic::is_required(view))
         }
     };
-    all_checkers(own)
-        .filter(wanted)
-        .map(move |checker| (checker.name, move || run_check(checker)))
+    all_checkers(own).filter(wanted)
 }
 
 #[cfg(test)]

@@ -4,7 +4,9 @@ use crate::{
     Checker, PRECONDITION, Verdict, VerdictKind, all_checkers, check_all, check_empty_run,
     worst_verdict,
 };
-use squall_history::{Entry, EntryKind, Event, EventKind, IncidentKind, RunStats, View, incidents};
+use squall_history::{
+    Entry, EntryKind, Event, EventKind, IncidentKind, RunStats, View, incidents, without_exam,
+};
 use std::collections::BTreeSet;
 
 /// The event in the statistics of a run that [lacks transactions](lacks_transactions). It is in no history.
@@ -75,7 +77,7 @@ pub fn check_history(history: &[Entry], only: &[String], own: &'static [Checker]
     } else {
         verdicts.retain(|(name, _)| !not_applicable.contains(name))
     }
-    verdicts.extend(check_empty_run(history, &verdicts));
+    verdicts.extend(check_empty_run(&without_exam(history), &verdicts));
     verdicts.extend(check_abort(history));
     let mut facts = RunStats::of(history);
     if verdicts.contains(&("isolation", Verdict::Valid)) && lacks_transactions(&view) {

@@ -10,8 +10,8 @@ pub const LOST_TOLERANCE: &str = "lost-tolerance";
 /// The kind of the violation of `liveness` that a stated tolerance does not hold even without faults.
 pub const NOT_TOLERATED: &str = "not-tolerated";
 
-/// The violations of `liveness` that concern one stuck node, so that a later fault can cure them.
-pub const CURABLE: [&str; 4] = [
+/// The kinds of violation that a [`Notice::Cured`] of an earlier release can have.
+const CURABLE: [&str; 4] = [
     LOST_TOLERANCE,
     "not-rejoined",
     "lagging-replica",
@@ -20,6 +20,7 @@ pub const CURABLE: [&str; 4] = [
 
 pub(crate) fn check_tolerance(view: &View<'_>) -> Verdict {
     let mut undecided = Vec::new();
+    let mut stalls = Vec::new();
     for (_, entry) in view.entries() {
         let (loss, step) = match entry.what.notice() {
             Some(Notice::Loss { loss, step }) => (loss, *step),
@@ -28,8 +29,13 @@ pub(crate) fn check_tolerance(view: &View<'_>) -> Verdict {
         };
         // The engine concludes every stall. By itself one shows nothing, because many clusters
         // need all their nodes.
+        if matches!(step, LossStep::Stalled(_)) {
+            stalls.push((loss, entry.t));
+        }
+        let stall = stalls.iter().find(|(stalled, _)| *stalled == loss);
+        let at = stall.map_or(entry.t, |(_, at)| *at);
         if let Some(summary) = describe_lost_tolerance(loss, step) {
-            let witness = Witness::new(LOST_TOLERANCE, entry.t, vec![], summary);
+            let witness = Witness::new(LOST_TOLERANCE, at, vec![], summary);
             return witness
                 .with_nodes(suspects(loss))
                 .with_nodes(loss.lost.iter().copied())
@@ -40,7 +46,7 @@ pub(crate) fn check_tolerance(view: &View<'_>) -> Verdict {
                  does: no write succeeded, even in a run without other faults. A fault only prompts that test",
                 list_nodes(&loss.lost)
             );
-            let witness = Witness::new(NOT_TOLERATED, entry.t, vec![], summary);
+            let witness = Witness::new(NOT_TOLERATED, at, vec![], summary);
             return witness.with_nodes(loss.lost.iter().copied()).into();
         } else if step == LossStep::Undecided {
             undecided.push(loss);
@@ -70,7 +76,7 @@ fn cured(at: SimTime, kind: &str, summary: &str) -> Verdict {
 }
 
 /// Returns the summary of the violation that `step` shows, if it shows one.
-pub fn describe_lost_tolerance(loss: &Loss, step: LossStep) -> Option<String> {
+fn describe_lost_tolerance(loss: &Loss, step: LossStep) -> Option<String> {
     let LossStep::Stuck(wait) = step else {
         return None;
     };
@@ -89,8 +95,13 @@ fn summary(loss: &Loss, wait: Duration) -> String {
         1 => list_nodes(&suspects),
         _ => format!("one of {}", list_nodes(&suspects)),
     };
+    let effect = if loss.has_leader() {
+        "seems unable to take over"
+    } else {
+        "seems not to have rejoined"
+    };
     format!(
-        "{cause} seems not to have rejoined, since the cluster no longer survives the loss of {}: no \
+        "{cause} {effect}, since the cluster no longer survives the loss of {}: no \
          write succeeded in a rerun that waited {}, although one does in a run without faults",
         list_nodes(&loss.lost),
         format_duration(wait)

@@ -288,6 +288,11 @@ impl Machine {
     pub fn was_wiped(&self, host: HostId) -> bool {
         self.lock().1.hosts[host.0].disk.wiped
     }
+
+    /// Returns whether a process has ever written to a file on a host's disk, or changed its length.
+    pub fn was_disk_written(&self, host: HostId) -> bool {
+        self.lock().1.hosts[host.0].disk.was_written
+    }
 }
 
 impl Machine {

@@ -52,7 +52,7 @@ pub(crate) struct Account {
     /// True if a system file defines the operations.
     pub(crate) has_system_file: bool,
     /// The number of valid runs. Another one may have ended before the checks that it would have omitted.
-    valid: u64,
+    pub(crate) valid: u64,
     /// The number of valid runs that had each event.
     events: BTreeMap<String, u64>,
 }

@@ -4,7 +4,8 @@ use crate::{RunReport, plain::one_line};
 use serde::{Deserialize, Serialize};
 use squall_collections::Collect;
 use squall_history::{
-    Entry, EntryKind, Event, Loss, LossStep, NodeId, Notice, Omission, command_results,
+    Entry, EntryKind, Event, ExamMark, ExamPart, Loss, LossStep, NodeId, Notice, Omission,
+    command_results, exam_mark, list_nodes,
 };
 use squall_judge::{DELIVERED_LATE, RECOVERED_LATE};
 use std::collections::BTreeMap;
@@ -100,7 +101,8 @@ fn losses(history: &[Entry]) -> impl Iterator<Item = (Loss, LossStep)> {
 
 /// Returns the nodes whose loss stops writes until the deadline, even without faults.
 pub(crate) fn untolerated_loss(history: &[Entry]) -> Vec<NodeId> {
-    let found = losses(history).find(|(_, step)| *step == LossStep::NotTolerated);
+    let found =
+        losses(history).find(|(loss, step)| *step == LossStep::NotTolerated && !loss.has_leader());
     found.map_or(vec![], |(loss, _)| loss.lost)
 }
 
@@ -108,6 +110,41 @@ pub(crate) fn untolerated_loss(history: &[Entry]) -> Vec<NodeId> {
 pub(crate) fn has_survived_loss(history: &[Entry]) -> bool {
     use LossStep::{Failover, Late, Survived};
     losses(history).any(|(_, step)| matches!(step, Survived(_) | Late(_) | Failover(_)))
+}
+
+/// Returns the parts of an exam that the run has completed.
+pub(crate) fn taken_parts(history: &[Entry]) -> impl Iterator<Item = ExamPart> {
+    history.iter().filter_map(|entry| match exam_mark(entry)? {
+        ExamMark::Passed(part) => Some(*part),
+        _ => None,
+    })
+}
+
+/// Describes the parts of the run's exams, with the new leaders and the reason for each needless part.
+pub(crate) fn describe_exam(history: &[Entry]) -> Option<String> {
+    let (mut taken, mut needless) = (Vec::<String>::new(), BTreeMap::<&str, Vec<&str>>::new());
+    let (mut leaders, mut open) = (Vec::new(), None);
+    for mark in history.iter().filter_map(exam_mark) {
+        match mark {
+            ExamMark::Began(part) => open = Some(*part),
+            ExamMark::Led(node) if !leaders.contains(node) => leaders.push(*node),
+            ExamMark::Passed(part) if leaders.is_empty() => taken.push(part.name().to_string()),
+            ExamMark::Passed(part) => {
+                let leaders = list_nodes(&std::mem::take(&mut leaders));
+                taken.push(format!("{} ({leaders})", part.name()));
+            }
+            ExamMark::Needless(part, why) => needless.entry(why).or_default().push(part.name()),
+            _ => {}
+        }
+        if let ExamMark::Passed(_) | ExamMark::Needless(..) = mark {
+            open = None;
+        }
+    }
+    taken.extend(open.map(|part| format!("{} (not completed)", part.name())));
+    let mut parts = Vec::from_iter((!taken.is_empty()).then(|| taken.join(", ")));
+    let omitted = needless.iter();
+    parts.extend(omitted.map(|(why, names)| format!("no {}, since {why}", names.join(" or "))));
+    (!parts.is_empty()).then(|| parts.join("; "))
 }
 
 /// Returns the omissions that the run has recorded.

@@ -12,7 +12,7 @@ use crate::{
 };
 use serde_json::{Value, json};
 use squall_collections::Collect;
-use squall_history::{NodeId, Remedy, claims::SKIPPED};
+use squall_history::{ExamPart, NodeId, Remedy, claims::SKIPPED};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The label of the remark on pairs and cuts.
@@ -239,6 +239,21 @@ impl Basis {
         unchecked_remark(parts)
     }
 
+    /// Names the parts of the exam that the valid runs have taken, if any goes beyond the quorum.
+    fn exam_remark(&self) -> Option<Remark> {
+        let taken = |part: ExamPart| Some((part, self.account.claims.get(&part.claim())?.tested()));
+        let mut parts = Vec::from_iter(ExamPart::ALL.into_iter().filter_map(taken));
+        parts.retain(|(_, runs)| *runs > 0);
+        let describe = |(part, runs): &(ExamPart, u64)| format!("{} in {runs}", part.name());
+        let text = Vec::from_iter(parts.iter().map(describe)).join(", ");
+        (parts.iter().any(|(part, _)| *part != ExamPart::Quorum)).then(|| Remark {
+            label: ExamPart::KIND,
+            text: format!("{text} of {}", count(self.account.valid, "valid run")),
+            details: vec![],
+            is_limit: false,
+        })
+    }
+
     fn lateness_remark(&self) -> Option<Remark> {
         let (seed, reason) = self.account.claims.get(LATENESS)?.example.as_ref()?;
         Some(Remark {
@@ -273,6 +288,8 @@ impl Basis {
             .chain(self.doubt_remarks())
             .chain(late);
         let all = all.chain(self.lateness_remark());
+        // The report of a single run has more details.
+        let all = all.chain(self.exam_remark().filter(|_| !is_single_run));
         all.chain(self.omission_remark(is_single_run, lists))
             .collect()
     }

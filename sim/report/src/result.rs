@@ -10,7 +10,10 @@ mod stored;
 
 use crate::{
     BinaryDetails, CanaryResult, Provenance, RECORD_FORMAT, RunReport, RunStatus, TestResult,
-    basis::{Late, TestCounts, has_survived_loss, late_of, omissions, tests_of, untolerated_loss},
+    basis::{
+        Late, TestCounts, has_survived_loss, late_of, omissions, taken_parts, tests_of,
+        untolerated_loss,
+    },
     binaries::system_label,
     bugs::Cause,
     cause,
@@ -115,6 +118,9 @@ pub struct RunFinding {
     /// The time of a violation, in virtual seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_s: Option<f64>,
+    /// The part of the closing exam in which a violation has shown, unless that was earlier.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exam: Option<squall_history::ExamPart>,
     /// True if the checker reported another violation first.
     #[serde(default, rename = "later", skip_serializing_if = "std::ops::Not::not")]
     pub is_later: bool,
@@ -147,6 +153,7 @@ impl RunFinding {
             symptom: None,
             cause: None,
             at_s,
+            exam: None,
             is_later: false,
             fault_classes: None,
         }
@@ -373,6 +380,7 @@ fn findings_of(verdicts: &[(&'static str, Verdict)], history: &[Entry]) -> Vec<R
         }
         Verdict::Invalid(witness) => {
             let mut finding = RunFinding::of(name, &finding_of(name, witness, history));
+            finding.exam = squall_history::exam_part_at(history, witness.at);
             if let Some(cause) = Cause::of_requests(finding.subject.as_ref(), history) {
                 finding.cause = Some(cause.into());
             }
@@ -475,6 +483,7 @@ impl RunResult {
         let mut result =
             RunResult::of_verdicts(&report.scenario, &report.seed, &report.verdicts, history);
         result.verdict = RunStatus::of(report);
+        let history = &*squall_history::without_exam(history);
         for fault in facts.faults.keys() {
             *result.faults.entry(fault.kind.clone()).or_default() += 1;
             if fault.name() != fault.kind {
@@ -523,6 +532,7 @@ impl RunResult {
             ..result
         };
         omissions(history).for_each(|omission| result.omit(omission.clone()));
+        taken_parts(history).for_each(|part| result.hold_claim(&part.claim()));
         if has_survived_loss(history) {
             result.hold_claim(squall_history::claims::TOLERANCE);
         }
@@ -604,7 +614,15 @@ impl RunResult {
     /// Adds a violation that follows the first one of its checker. Those with one subject and cause
     /// count once.
     pub fn add_later_finding(&mut self, finding: &Finding) {
-        self.add_later(RunFinding::of(finding.checker, finding));
+        self.add_later_in(None, finding);
+    }
+
+    /// Like [`RunResult::add_later_finding`], for a violation that may have shown in a part of the `exam`.
+    pub fn add_later_in(&mut self, exam: Option<squall_history::ExamPart>, finding: &Finding) {
+        self.add_later(RunFinding {
+            exam,
+            ..RunFinding::of(finding.checker, finding)
+        });
     }
 
     pub(crate) fn add_later(&mut self, mut finding: RunFinding) {

@@ -12,6 +12,7 @@ pub(crate) mod following;
 pub(crate) mod op_queue;
 pub(crate) mod processes;
 pub(crate) mod progress;
+pub(crate) mod read_back;
 pub mod retry;
 pub mod router;
 pub(crate) mod session;

@@ -5,9 +5,10 @@ use crate::{
     clients::standby::Standby,
     phases::work_limit::WorkLimit,
     record::{
-        divergence::ReplicaStates, habits::Habits, history_sink::HistorySink, recorder::Recorder,
+        divergence::ReplicaStates, history_sink::HistorySink, recorder::Recorder,
         time_limits::is_quick_error,
     },
+    recovery::failure::Review,
     requests::CallTap,
     trial::{CLOCK_RESTORED, NO_TRIAL, Trial},
 };
@@ -61,8 +62,7 @@ pub(crate) struct RunContext {
     /// The time of the next [tick](crate::branching), which is the greatest if the run has none.
     pub(crate) next_tick: AtomicU64,
     pub(crate) past: Mutex<Past>,
-    /// The observer of the nodes' health, if they are a cluster of binaries.
-    pub(crate) habits: Option<Arc<Habits>>,
+    pub(crate) review: Mutex<Review>,
 }
 
 /// Dereferences to the plan. The setup phase sees a reduced plan, so that it cannot depend on what

@@ -175,7 +175,6 @@ pub use record::{
     },
     time_limits::record_time_limits,
 };
-pub use recovery::doubts::NODE_IN_DOUBT;
 pub use service_events::{FinalReads, KeyPlace, Repetition, ServiceEvents, with_reported_events};
 pub use squall_effect::AdminError;
 pub use squall_judge::{Checker, TEST_EMPTY, TEST_PASSED};

@@ -63,6 +63,10 @@ pub(crate) struct NodeState {
     pub(crate) test_output: String,
     /// The number of the program's starts since a cache was last emptied, if it has ever started.
     pub(crate) launches: Option<u32>,
+    /// The number of the boot with which an exam has last started all nodes.
+    pub(crate) joint_boot: Option<u32>,
+    /// The number of the latest boot whose program has started.
+    pub(crate) launched_boot: u32,
     /// True once the node's job has succeeded.
     pub(crate) has_completed: bool,
     /// True if a cache must be emptied at its next boot.

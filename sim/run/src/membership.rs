@@ -107,6 +107,10 @@ impl Membership {
         }
     }
 
+    pub(crate) fn hosting(&self) -> Hosting {
+        Hosting::of(&*self.pack)
+    }
+
     /// Returns the part of a node's state that persists across restarts.
     pub(crate) fn state(&self, node: NodeId) -> MutexGuard<'_, NodeState> {
         self.states[&node].lock()

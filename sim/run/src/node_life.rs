@@ -25,12 +25,34 @@ impl Lifecycle {
         let mut state = self.state.lock();
         let earlier = state.launches.unwrap_or(0);
         state.launches = Some(earlier + 1);
+        state.launched_boot = state.boots;
         earlier
     }
 
     /// Returns whether the node's program has ever started.
     pub fn has_launched(&self) -> bool {
         self.state.lock().launches.is_some()
+    }
+
+    /// Returns whether all nodes have been started together with this process, as after a power loss.
+    pub fn starts_with_all(&self) -> bool {
+        let state = self.state.lock();
+        state.joint_boot == Some(state.boots)
+    }
+
+    /// Returns whether the node's program has started since its latest boot, or is not running.
+    pub fn has_launched_again(&self) -> bool {
+        let machine = &self.context.machine;
+        let is_running = machine.is_running(machine.node(self.node));
+        let state = self.state.lock();
+        !is_running || state.has_completed || state.launched_boot == state.boots
+    }
+
+    /// Like [`Self::has_launched_again`], but a running program must also be ready.
+    pub fn is_ready_again(&self) -> bool {
+        let machine = &self.context.machine;
+        let is_running = machine.is_running(machine.node(self.node));
+        !is_running || (self.has_launched_again() && self.state.lock().starting.is_none())
     }
 
     /// Returns whether any process of the node has been ready.

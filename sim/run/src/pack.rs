@@ -516,6 +516,8 @@ pub struct NewClient {
     /// True once all faults have ended. The client may then contact any node, and uses the
     /// operation timeout that applies during recovery.
     pub is_healed: bool,
+    /// The nodes that the client must not contact.
+    pub avoided: Vec<NodeId>,
 }
 
 /// A function that creates a client.

@@ -1,14 +1,13 @@
 //! Ends the faults, and tests whether the service recovers.
 
 pub(crate) mod disk_error_restarts;
-pub(crate) mod doubts;
 pub(crate) mod error_level;
+pub(crate) mod exam;
+pub(crate) mod failure;
 pub(crate) mod graceful;
 pub(crate) mod heal;
-mod lasting_crash;
 pub(crate) mod leadership;
 pub(crate) mod load_meter;
-pub(crate) mod loss;
 pub(crate) mod probe;
 pub(crate) mod quorum;
 pub(crate) mod servers;

@@ -6,7 +6,6 @@ use crate::{
         error_lines::HealthyLines,
         invariants::{CapturedValues, Source},
     },
-    recovery::doubts::is_whole,
 };
 use squall_history::{NodeEvent, Observation};
 
@@ -73,14 +72,12 @@ impl Reporter {
         self.context.recorder.healthy_lines.clone()
     }
 
-    /// Notes any line, which may show a new leader or a damaged node. It is ignored if the process has
+    /// Notes any line, which may show a new leader. It is ignored if the process has
     /// been killed.
     pub fn report_line(&self, line: &str) {
         let context = &self.context;
-        if let Some(habits) = context.habits.as_ref().filter(|_| self.is_alive()) {
-            let (now, is_whole) = (context.now(), is_whole(context));
-            habits.lines().add(now, self.node, line, is_whole);
-            context.recorder.printed(now, self.node, line);
+        if self.is_alive() {
+            context.recorder.printed(context.now(), self.node, line);
         }
     }
 

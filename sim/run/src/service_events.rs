@@ -84,6 +84,9 @@ pub trait FinalReads: Send {
     /// Receives the initial nodes that clients may contact, before the first operation.
     fn set_nodes(&mut self, _nodes: &[NodeId]) {}
 
+    /// Forgets what the final reads have shown, because the nodes have restarted and those reads follow again.
+    fn begin_round(&mut self) {}
+
     /// Notes that an operation was invoked.
     fn asked(&mut self, _op: &Op) {}
 

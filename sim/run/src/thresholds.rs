@@ -127,6 +127,12 @@ pub(crate) const HEAL_EXIT_WAIT: Duration = Duration::from_millis(50);
 
 // The end of a run
 
+/// The longest time after the heal for which the clients keep their full pace while the service recovers.
+pub(crate) const FULL_LOAD_AFTER_HEAL: Duration = Duration::from_secs(1);
+
+/// The number of failovers that each wait still gets in a run that has failed, so that the final reads can succeed.
+pub(crate) const FAILOVERS_AFTER_FAILURE: u32 = 2;
+
 /// The longest pause between two tests of a service that is overdue. It bounds how late a recovery
 /// is noticed.
 pub(crate) const OVERDUE_PAUSE_MAX: Duration = Duration::from_secs(15);
@@ -159,7 +165,19 @@ pub(crate) const REPEATS_PER_SWITCH: usize = 8;
 /// The number of successful operations that are searched for repeats.
 pub(crate) const COMPARED_OPS_MAX: usize = 1000;
 
-// The loss of nodes after the recovery
+// The exam
+
+/// The time that the nodes get to catch up after a short trial. It exceeds TCP's first retransmission.
+pub(crate) const CATCH_UP_AFTER_TRIAL: Duration = Duration::from_millis(250);
+
+/// The number of keys that each new leader serves.
+pub(crate) const READS_PER_LEADER: usize = 4;
+
+/// The keys that an exam reads after a restart, if it reads all of them after a later one.
+pub(crate) const READS_PER_RESTART: usize = 16;
+
+/// The time for which all nodes are down.
+pub(crate) const EXAM_DOWNTIME: Duration = Duration::from_millis(10);
 
 /// The number of different writes that are tried, since the lost nodes may hold some of the keys.
 pub(crate) const LOSS_WRITES_MAX: usize = 32;
@@ -209,8 +227,8 @@ pub(crate) const BUSY_WORK_PER_CLIENT_WORK: u64 = 20;
 /// The shortest period of service from which a rate of work is estimated.
 pub(crate) const BUSY_SAMPLE_MIN: Duration = Duration::from_millis(250);
 
-/// The least overtime that a cluster without faults gets to survive the loss of a node. A stated
-/// deadline does not shorten it, because a miss turns the check of that loss off.
+/// The least overtime that a cluster without faults gets to survive the loss of a node, and that any
+/// gets to start all its nodes. A stated deadline is for neither of those.
 pub(crate) const CONTROL_OVERTIME_MIN: Duration = Duration::from_secs(180);
 
 /// The system calls without a successful operation after which a run ends. They take several

@@ -4,7 +4,7 @@ use crate::{
     model::{PlannedFault, Scenario, ScenarioFile, Spec, WrittenPlan},
     workloads::PlannedWorkload,
 };
-use squall_history::{ErrorLevel, LossRun, SimTime};
+use squall_history::{ErrorLevel, ExamPart, LossRun};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 /// A scenario with all random choices resolved, ready to run. A plan dereferences to its
@@ -24,8 +24,6 @@ pub struct Plan {
 struct Rerun {
     /// The part that the run has in concluding a trial.
     loss_run: Option<LossRun>,
-    /// The time after which faults are omitted.
-    cut_off: Option<SimTime>,
     /// The requests that kept failing with the faults, which this run measures without them.
     errors_to_measure: Option<Arc<ErrorLevel>>,
 }
@@ -152,24 +150,17 @@ impl Plan {
     /// Returns the plan of a further run that concludes a trial. Its period of faults lasts `duration`.
     pub fn for_loss_run(&self, run: LossRun, duration: Duration) -> Plan {
         let mut plan = self.clone();
-        if let LossRun::Control(_) = run {
+        if let LossRun::Control(loss) = &run {
             plan.remove_faults();
+            plan.set_exam(vec![if loss.has_leader() {
+                ExamPart::Leaders
+            } else {
+                ExamPart::Quorum
+            }]);
         }
         plan.rerun.loss_run = Some(run);
         plan.written.duration = duration;
         plan
-    }
-
-    /// Returns the plan of a rerun whose faults end at this time of its history, at the latest.
-    pub fn cut_off_at(&self, time: Option<SimTime>) -> Plan {
-        let mut plan = self.clone();
-        plan.rerun.cut_off = time;
-        plan
-    }
-
-    /// Returns the argument of [`Plan::cut_off_at`].
-    pub fn cut_off(&self) -> Option<SimTime> {
-        self.rerun.cut_off
     }
 
     /// Returns the argument of [`Plan::for_loss_run`], if that created this plan.
@@ -204,8 +195,8 @@ impl Plan {
         plan
     }
 
-    /// Returns a text for all of the plan but its faults, its steps, its duration, the patterns in its
-    /// `what_if`, and the arguments of [`Plan::cut_off_at`] and [`Plan::for_loss_run`].
+    /// Returns a text for all of the plan but its faults, its steps, its exam, its duration, the patterns
+    /// in its `what_if`, and the argument of [`Plan::for_loss_run`].
     pub fn text_without_schedule(&self) -> String {
         let mut plan = self.clone();
         plan.remove_faults();
@@ -222,6 +213,11 @@ impl Plan {
         self.faults = vec![];
         self.written.faults = vec![];
         self.written.steps = vec![];
+        self.written.exam = None;
+    }
+
+    pub(crate) fn set_exam(&mut self, parts: Vec<ExamPart>) {
+        self.written.exam = Some(parts);
     }
 
     /// Converts the plan into the form in which it can be edited.

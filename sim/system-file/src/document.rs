@@ -115,6 +115,9 @@ arguments! {
         /// the open obligations that every scenario of this system accepts, such as a refused call
         /// or a skipped test, by the names that a report gives
         allow_untested: List<Text>,
+        /// the only parts of the exam that the service is meant to pass. If omitted, all that its other
+        /// keys allow
+        exam: Option<List<squall_history::ExamPart>>,
         /// the format of the bytes on all connections, which determines what `corrupt` does
         framing: Framing = Framing::Opaque,
         /// the kinds of fault that the service is not meant to survive
@@ -500,6 +503,8 @@ impl Document {
         let mut document = self.clone();
         (document.about, document.install, document.compose) = (None, None, None);
         document.allow_untested.0.clear();
+        // A plan states its own.
+        document.exam = None;
         // The default gives the same runs, whether it is stated or not.
         document.tolerates.take_if(|it| *it == Tolerance::Minority);
         document.ports.remove_defaults();

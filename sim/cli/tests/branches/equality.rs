@@ -76,7 +76,7 @@ impl Edited {
                 let end = Duration::from_millis(at.0 / 1_000_000);
                 ("shorten", shrink::cut_off(plan, end.min(plan.duration))?)
             }
-            5 => ("cut off", plan.cut_off_at(Some(at))),
+            5 => ("other exam", plan.retaining_exam(|part| !part.restarts())),
             6 => {
                 let what_if = WhatIf {
                     names: vec![["*", "state"][index % 2].to_string()],
@@ -208,7 +208,7 @@ fn a_branch_with_other_faults_equals_its_run_from_the_start() {
   - { when: { event: after-rename, count: 40 }, repeat: 6, pause: { target: subject, for: 30ms } }
   - { when: { event: node-restarted }, within: 1s..6s, clock: { jump: { target: subject, by: 1s } } }
 ";
-    let edits = ["remove", "shorten", "cut off", "what if", "reseed"];
+    let edits = ["remove", "shorten", "other exam", "what if", "reseed"];
     assert_equal("setup: []", &[LOAD, faults].concat(), 4, &edits);
 }
 

@@ -28,6 +28,7 @@ static long now_ms(void) {
 static void save(void) {
     int file = open("next", O_WRONLY | O_CREAT, 0600);
     if (write(file, &state, sizeof state) < 0 || fsync(file) || close(file) || rename("next", "state")) exit(1);
+    if (!getenv("UNSYNCED_NAME") && ((file = open(".", O_RDONLY)) < 0 || fsync(file) || close(file))) exit(1);
 }
 
 static void *beat(void *unused) {

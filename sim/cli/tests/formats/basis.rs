@@ -44,7 +44,7 @@ fn a_test_that_waits_for_the_service_passes_across_a_fault() {
 
 #[test]
 fn a_late_recovery_is_reported_with_its_time() {
-    let project = Project::with_program(include_str!("../recovery/server.c"));
+    let project = Project::volatile(include_str!("../recovery/server.c"));
     project.system("args: [slow]");
     let load = "workloads: [register: { clients: 1, think: 200ms }]\ncluster: { nodes: 1 }\n";
     project.scenario(2, &[load, RESTART]);

@@ -15,7 +15,7 @@ exec sleep 9999
 ";
 
 fn project(script: &str, never: &str) -> Project {
-    let project = Project(tempfile::tempdir().unwrap());
+    let project = Project(tempfile::tempdir().unwrap(), "");
     project.write("node.sh", script);
     project.write(
         "system.yaml",

@@ -1,8 +1,7 @@
-//! Reads from a history when the service had faults, and when it had none.
+//! Reads from a history when the service had faults.
 
-use squall_collections::DynSort;
 use squall_history::{Effect, EffectChange, Entry, EntryKind, Observation, Party, SimTime};
-use std::{ops::Range, time::Duration};
+use std::ops::Range;
 
 fn affects_service(effect: &Effect) -> bool {
     let is_node = |party| matches!(party, Party::Node(_));
@@ -55,41 +54,4 @@ pub(super) fn service_faults(history: &[Entry]) -> Vec<Range<SimTime>> {
     let open = (active.iter().map(|(_, start)| *start)).chain(down.iter().map(|(_, start)| *start));
     periods.extend(open.map(|start| start..SimTime::MAX));
     periods
-}
-
-/// Returns the pauses between the `faults` that last for at least `shortest`, in order.
-pub(super) fn pauses(mut faults: Vec<Range<SimTime>>, shortest: Duration) -> Vec<Range<SimTime>> {
-    faults.dyn_sort_by_key(|fault| fault.start);
-    let mut pauses = Vec::new();
-    let mut calm_since = None;
-    for fault in faults {
-        let is_long =
-            |since: &SimTime| *since < fault.start && fault.start.since(*since) >= shortest;
-        pauses.extend(calm_since.filter(is_long).map(|since| since..fault.start));
-        calm_since = calm_since.max(Some(fault.end));
-    }
-    pauses
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_pause_lies_between_faults_and_within_none() {
-        let periods = |all: &[(u64, u64)]| {
-            Vec::from_iter(all.iter().map(|&(start, end)| SimTime(start)..SimTime(end)))
-        };
-        let faults = periods(&[
-            (50, 90),
-            (20, 20),
-            (55, 60),
-            (80, 85),
-            (95, 99),
-            (110, u64::MAX),
-            (200, 201),
-        ]);
-        let found = pauses(faults, Duration::from_nanos(10));
-        assert_eq!(found, periods(&[(20, 50), (99, 110)]));
-    }
 }

@@ -1,12 +1,12 @@
 //! Makes all further runs that the verdict on a run needs.
 
-use super::{cures, error_control, failed_tests, loss_control, requests, slow_responses};
+use super::{error_control, failed_tests, loss_control, requests, slow_responses};
 use crate::{
     Error, Systems,
     lab::{change::Change, executor::stop, further_runs::append},
 };
 use squall_history::{Incident, IncidentKind, NodeId, Notice, Party};
-use squall_judge::{CURABLE, LOST_TOLERANCE, NOT_TOLERATED};
+use squall_judge::{LOST_TOLERANCE, NOT_TOLERATED};
 use squall_run::{Run, has_reached_work_limit};
 use squall_scenario::Plan;
 
@@ -35,10 +35,6 @@ pub(crate) fn follow_up(
             "the loss of a node",
             loss_control::decide(plan, change, run, systems),
         ));
-    }
-    if CURABLE.into_iter().any(matters) {
-        let result = cures::decide(plan, change, run, systems);
-        results.push(("the nodes before a later fault", result));
     }
     if matters(IncidentKind::FailedCommand.name()) {
         results.push((

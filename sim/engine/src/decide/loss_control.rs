@@ -1,4 +1,4 @@
-//! Concludes the trials in which no write succeeded after the loss of some nodes.
+//! Concludes the trials of an exam in which no write succeeded after the loss of some nodes.
 //!
 //! A control run without faults measures how long the cluster needs to survive that loss. Unless it
 //! misses its long deadline, the plan runs again with a long wait after the loss, and then with one
@@ -13,7 +13,9 @@ use crate::{
     lab::{change::Change, executor::Job, further_runs, simulate},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{Entry, EntryKind, LongTrial, Loss, LossRun, LossStep, Notice, SimTime};
+use squall_history::{
+    Entry, EntryKind, ExamPart, LongTrial, Loss, LossRun, LossStep, Notice, Omission,
+};
 use squall_run::Run;
 use squall_scenario::Plan;
 use std::time::Duration;
@@ -25,10 +27,9 @@ const CONTROL_LOAD: Duration = Duration::from_secs(1);
 const FAILOVER_FACTOR: u32 = 3;
 
 /// A step that the trial of a loss has reached.
-#[derive(Serialize, Deserialize)]
-pub(super) struct LossTrial {
-    pub(super) loss: Loss,
-    pub(super) step: LossStep,
+struct LossTrial {
+    loss: Loss,
+    step: LossStep,
 }
 
 /// A further run.
@@ -37,8 +38,6 @@ pub(crate) struct LossJob {
     run: LossRun,
     duration: Duration,
     change: Change,
-    /// The plan's [`Plan::cut_off`], which is not a part of its text.
-    cut_off: Option<SimTime>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -53,7 +52,7 @@ impl Job for LossJob {
     type Output = LossResult;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
-        let plan = (plan.cut_off_at(self.cut_off)).for_loss_run(self.run.clone(), self.duration);
+        let plan = plan.for_loss_run(self.run.clone(), self.duration);
         let run = simulate::unchecked(&plan, &self.change, systems)?;
         let wanted = self.run.long_trial();
         let is_wanted = |trial: &LossTrial| wanted.is_none_or(|long| long.loss == trial.loss);
@@ -65,7 +64,7 @@ impl Job for LossJob {
     }
 }
 
-pub(super) fn steps(history: &[Entry]) -> impl Iterator<Item = LossTrial> {
+fn steps(history: &[Entry]) -> impl Iterator<Item = LossTrial> {
     history
         .iter()
         .filter_map(|entry| match entry.what.notice()?.clone() {
@@ -89,89 +88,60 @@ pub(crate) fn decide(
     {
         return Ok(());
     }
-    let known = |loss: &Loss| systems.memo().take_loss(&run.digest, loss);
-    let own = steps(&run.history).collect();
-    let concluded = conclude_all(plan, change, own, known, systems)?;
-    let notice = |LossTrial { loss, step }| match step {
-        LossStep::NotTolerated if is_promised(plan, &loss) => {
-            let step = LossStep::Disproved;
-            Notice::Loss { loss, step }
-        }
-        _ => Notice::Loss { loss, step },
-    };
-    further_runs::append(run, concluded.steps.into_iter().map(notice).collect());
-    run.cpu += concluded.cpu;
-    concluded.result
-}
-
-/// Returns whether the user has stated that writes survive `loss`. Commands cannot disprove that,
-/// because they may know only the address of a lost node.
-fn is_promised(plan: &Plan, loss: &Loss) -> bool {
-    let binary = plan.profile().binary.as_ref();
-    let has_only_commands = binary.is_some_and(|system| system.allows_no_workload);
-    !has_only_commands && plan.states_tolerance_of(loss.lost[0], plan.nodes())
-}
-
-/// The conclusions about the stalled trials of one run, up to the first violation.
-pub(super) struct Concluded {
-    pub(super) steps: Vec<LossTrial>,
-    pub(super) cpu: Duration,
-    /// The first error of a further run.
-    pub(super) result: Result<(), Error>,
-}
-
-/// Concludes the stalled trials among `steps`, unless they are `known`. Fails only if it is interrupted.
-pub(super) fn conclude_all(
-    plan: &Plan,
-    change: &Change,
-    steps: Vec<LossTrial>,
-    known: impl Fn(&Loss) -> Option<LossStep>,
-    systems: &Systems,
-) -> Result<Concluded, Error> {
-    let mut conclusions = Vec::new();
-    let mut cpu = Duration::ZERO;
-    let mut result = Ok(());
-    for LossTrial { loss, step } in steps {
+    let (mut notices, mut result) = (Vec::new(), Ok(()));
+    let ends = steps(&run.history).filter(|trial| trial.step != LossStep::Began);
+    for (number, LossTrial { loss, step }) in Vec::from_iter(ends.enumerate()) {
         if !matches!(step, LossStep::Stalled(_)) {
             continue;
         }
-        let further = |run, duration| -> Result<Option<LossStep>, Error> {
-            let change = match run {
-                LossRun::Control(_) => Change::default(),
-                LossRun::Extended(_) | LossRun::Postponed(_) => change.clone(),
-            };
+        let known = systems.memo().take_loss(&run.digest, &loss);
+        let further = |kind: LossRun, duration| -> Result<Option<LossStep>, Error> {
+            let is_control = kind.long_trial().is_none();
             let job = LossJob {
-                run,
+                run: kind,
                 duration,
-                change,
-                cut_off: plan.cut_off(),
+                change: if is_control {
+                    Change::default()
+                } else {
+                    change.clone()
+                },
             };
             let rerun = further_runs::launch(job, plan, systems)?;
-            cpu += rerun.cpu;
+            run.cpu += rerun.cpu;
             Ok(rerun.step)
         };
-        match known(&loss).map_or_else(|| conclude(&loss, plan.duration, further), Ok) {
-            Ok(step) => {
-                conclusions.push(LossTrial { loss, step });
-                if step.is_violation() {
-                    break;
-                }
-            }
+        let step = match known.map_or_else(|| conclude(&loss, number, plan.duration, further), Ok) {
+            Ok(LossStep::NotTolerated) if is_promised(plan, &loss) => LossStep::Disproved,
+            Ok(step) => step,
             Err(Error::Interrupted) => return Err(Error::Interrupted),
             Err(error) => {
                 result = result.and(Err(error));
-                conclusions.push(LossTrial {
-                    loss,
-                    step: LossStep::Undecided,
-                });
+                LossStep::Undecided
             }
+        };
+        if step == LossStep::NotTolerated && loss.has_leader() {
+            let reason = "no other node took over from a lost leader, even in a run without faults. If \
+                          that is by design, state `exam` without `leaders`";
+            notices.push(Notice::Unchecked(Omission::lasting(
+                ExamPart::Leaders.claim(),
+                reason,
+            )));
+        }
+        notices.push(Notice::Loss { loss, step });
+        if step.is_violation() {
+            break;
         }
     }
-    Ok(Concluded {
-        steps: conclusions,
-        cpu,
-        result,
-    })
+    further_runs::append(run, notices);
+    result
+}
+
+/// Returns whether the user has stated that writes survive `loss`. Commands cannot disprove that,
+/// because they may know only the address of a lost node. An operator may have to replace a leader.
+fn is_promised(plan: &Plan, loss: &Loss) -> bool {
+    let binary = plan.profile().binary.as_ref();
+    let has_only_commands = binary.is_some_and(|system| system.allows_no_workload);
+    !has_only_commands && !loss.has_leader() && plan.states_tolerance_of(loss.lost[0], plan.nodes())
 }
 
 /// Returns the losses that a cluster must survive without faults if `loss` is to count.
@@ -196,8 +166,10 @@ fn controls(loss: &Loss) -> Vec<Loss> {
     Vec::from_iter((0..loss.lost.len() + loss.needed.len()).map(rotated))
 }
 
+/// Concludes the stalled trial of `loss`, which follows this `number` of others in its run.
 fn conclude(
     loss: &Loss,
+    number: usize,
     duration: Duration,
     mut further: impl FnMut(LossRun, Duration) -> Result<Option<LossStep>, Error>,
 ) -> Result<LossStep, Error> {
@@ -216,6 +188,7 @@ fn conclude(
     let failover_limit = failover * FAILOVER_FACTOR;
     let trial = LongTrial {
         loss: loss.clone(),
+        number,
         failover_limit,
     };
     let wait = match further(LossRun::Extended(trial.clone()), duration)? {
@@ -259,7 +232,10 @@ mod tests {
                     _ => LossStep::Stalled(1),
                 }))
             };
-            assert_eq!(conclude(&loss, CONTROL_LOAD, further).ok(), Some(expected));
+            assert_eq!(
+                conclude(&loss, 0, CONTROL_LOAD, further).ok(),
+                Some(expected)
+            );
         }
     }
 
@@ -294,7 +270,10 @@ mod tests {
                     Stalled(wait * SECOND)
                 }))
             };
-            assert_eq!(conclude(&loss, CONTROL_LOAD, further).ok(), Some(expected));
+            assert_eq!(
+                conclude(&loss, 0, CONTROL_LOAD, further).ok(),
+                Some(expected)
+            );
         }
     }
 }

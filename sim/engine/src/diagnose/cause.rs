@@ -134,7 +134,7 @@ pub(super) fn weaken(
         bench.wants_history = false;
         // Each step so far has left a plan that fails.
         _ = reduction.find_classes(bench);
-        Some(reduction.plan).filter(|reduced| reduced.faults != plan.faults)
+        Some(reduction.plan).filter(|reduced| !signature::has_same_faults(reduced, plan))
     })
 }
 

@@ -298,7 +298,17 @@ pub fn keep_measured(
         regression.calls = survey.map_or(vec![], |survey| survey.rare_calls());
     }
 
-    let mut scenario = regression::with_reduced(kept.plan.clone(), false).into_written();
+    // A wrong fix may show only in a later part of the exam.
+    let last = kept.plan.exam().last().copied();
+    let original = load_plan(&plan_path(&opened.path), systems).unwrap_or_else(|_| stored.clone());
+    let later = original
+        .exam()
+        .into_iter()
+        .filter(|part| Some(*part) > last);
+    let examined = kept
+        .plan
+        .with_exam(kept.plan.exam().into_iter().chain(later).collect());
+    let mut scenario = regression::with_reduced(examined, false).into_written();
     scenario.expect = expectation(&scenario, &target);
     // The goals were written for all seeds of the scenario, and for all of its faults.
     let is_reached = |event: &Event| {

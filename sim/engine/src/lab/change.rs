@@ -35,11 +35,10 @@ impl Change {
         }
     }
 
-    /// Returns the work of a run of `plan` that is not charged. The many trials of one execution, and
-    /// the check of a doubt, count as if they had their checkpoint, whether or not they do.
-    pub(super) fn free_work(&self, plan: &Plan, past: &Past) -> u64 {
-        let doubt = plan.cut_off().and_then(|at| past.doubt_before(at));
-        past.work_before(self.trial.start().max(doubt.unwrap_or_default()))
+    /// Returns the work of a run that is not charged. The many trials of one execution count as if they
+    /// had their checkpoint, whether or not they do.
+    pub(super) fn free_work(&self, past: &Past) -> u64 {
+        past.work_before(self.trial.start())
     }
 
     pub(crate) fn is_empty(&self) -> bool {

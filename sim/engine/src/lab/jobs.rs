@@ -3,8 +3,8 @@
 use crate::{
     Error, Systems,
     decide::{
-        cures::CutOffJob, error_control::ErrorControlJob, loss_control::LossJob,
-        requests::ResendJob, slow_responses::PatientJob,
+        error_control::ErrorControlJob, loss_control::LossJob, requests::ResendJob,
+        slow_responses::PatientJob,
     },
     diagnose::{
         cause::{ObserveJob, OutputJob, SaveCauseJob},
@@ -39,7 +39,6 @@ const JOBS: &[Entry] = &[
     entry::<FilesJob>(),
     entry::<FindFailureJob>(),
     entry::<LossJob>(),
-    entry::<CutOffJob>(),
     entry::<ObserveJob>(),
     entry::<OutputJob>(),
     entry::<PatientJob>(),

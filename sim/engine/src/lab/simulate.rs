@@ -80,7 +80,7 @@ pub(crate) fn monitored(
         |result| {
             result
                 .as_ref()
-                .map_or(0, |(_, past)| change.free_work(plan, past))
+                .map_or(0, |(_, past)| change.free_work(past))
         },
     )?;
     if let Some(course) = clones.course(plan, change, &*pack) {

@@ -21,6 +21,7 @@ use crate::{
 use squall_history::{
     Event, IncidentKind, SimTime, assertion_summary,
     assertions::{ASSERTION_EVALUATED, Facts},
+    without_exam,
 };
 use squall_judge::{Verdict, acknowledged_writes, check_history};
 use squall_report::{
@@ -327,7 +328,7 @@ fn check(
     }
     // The history records this event only once, however many writes there were.
     if let Some(count) = results.facts.events.get_mut(&Event::WriteAcknowledged) {
-        *count = acknowledged_writes(squall_scenario::after_warm_up(&run.history));
+        *count = acknowledged_writes(squall_scenario::after_warm_up(&without_exam(&run.history)));
     }
     let evaluated =
         assertion_summary(&run.history).map_or(0, |facts| facts.count(Facts::EVALUATED));

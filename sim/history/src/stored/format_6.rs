@@ -98,7 +98,7 @@ fn as_state(notice: &Notice) -> Option<EntryKind> {
         | Notice::Cured { .. }
         | Notice::Unchecked(_)
         | Notice::ClientAbsent { .. } => return None,
-        Notice::TooSlow { .. } => return None,
+        Notice::TooSlow { .. } | Notice::Exam(_) => return None,
         // These repeat or annotate other entries, and reading the output does not change a run.
         Notice::Exit { .. } | Notice::Execution(_) | Notice::Logs(_) => return None,
         Notice::Unnoticed { .. } | Notice::Unfinished { .. } | Notice::Diverged(_) => return None,

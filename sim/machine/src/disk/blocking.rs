@@ -25,6 +25,7 @@ impl DiskState {
         let now = self.now;
         self.record(inode, |file| file.undo_of(now, offset..offset + data.len()));
         self.dirty.insert(inode);
+        self.was_written = true;
         let (is_journaled, names) = (self.guarantees.journaled_names, self.names.changes);
         let file = self.inode(inode);
         if is_journaled {
@@ -49,6 +50,7 @@ impl DiskState {
     /// Changes the length of a file with `change`, and releases the space that this frees.
     pub(super) fn resize(&mut self, inode: u64, change: impl FnOnce(&mut Inode)) {
         self.dirty.insert(inode);
+        self.was_written = true;
         let before = self.space_of(inode);
         let (is_journaled, names) = (self.guarantees.journaled_names, self.names.changes);
         let (may_revert, file) = (self.has_blocking_syncs(), self.inode(inode));

@@ -229,6 +229,8 @@ pub(crate) struct DiskState {
     pub(crate) ran_out_of_space: bool,
     /// True if the disk has been replaced with an empty one.
     pub(crate) wiped: bool,
+    /// True once a process has written to a file or changed its length.
+    pub(crate) was_written: bool,
     inodes: BTreeMap<u64, Inode>,
     /// The inodes that may have changes which are not durable.
     dirty: BTreeSet<u64>,
@@ -293,6 +295,7 @@ impl DiskState {
             remount_limits: read_only::RemountLimits::NONE,
             ran_out_of_space: false,
             wiped: false,
+            was_written: false,
             inodes: BTreeMap::new(),
             dirty: BTreeSet::new(),
             now: SimTime(0),

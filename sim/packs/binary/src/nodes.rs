@@ -344,6 +344,7 @@ fn limits(
     limits.guarantees = document.guarantees.to_guarantees();
     let accepted = document.allow_untested.0.iter();
     limits.allow_untested = accepted.map(|name| name.0.clone()).collect();
+    limits.exam = document.exam.as_ref().map(|parts| parts.0.clone());
     let invariants = document.invariants.0.iter();
     limits.invariants = Vec::from_iter(invariants.map(|(name, invariant)| DeclaredInvariant {
         name: name.clone(),

@@ -108,6 +108,8 @@ impl Nodes for ClusterNodes {
         let mut profile = Profile::default();
         profile.params = params::allowed();
         profile.set_methods(&methods::METHODS);
+        // The checkers see each node's log and state, but not whether the leader counts on it.
+        profile.exam = Some(vec![squall_history::ExamPart::Quorum]);
         profile
     }
 

@@ -91,6 +91,13 @@ impl FinalReads for Tracker {
         self.nodes = nodes.to_vec();
     }
 
+    fn begin_round(&mut self) {
+        for state in self.keys.values_mut() {
+            (state.is_settled, state.replica_reads) = (false, 0);
+            state.replicas.clear();
+        }
+    }
+
     fn asked(&mut self, op: &Op) {
         let Some(request) = op.get::<Request>() else {
             return;

@@ -15,7 +15,9 @@ use squall_history::{
     },
     list_nodes,
 };
-use squall_judge::NO_WORKLOAD;
+
+/// The obligation of the exam's first part.
+const QUORUM: &str = "exam/quorum";
 
 /// The omitted checks that only the checker `liveness` would have judged.
 const OF_LIVENESS: [&str; 3] = [
@@ -25,7 +27,7 @@ const OF_LIVENESS: [&str; 3] = [
 ];
 
 /// The omitted checks that are impossible while a node is down.
-const NEED_ALL_NODES: [&str; 2] = ["error-level-skipped", "loss-skipped-for-members"];
+const NEED_ALL_NODES: [&str; 2] = ["error-level-skipped", QUORUM];
 
 /// Returns the omission that `event` marks, if it marks one.
 fn omission_of(event: &str) -> Option<Omission> {
@@ -46,14 +48,11 @@ fn omission_of(event: &str) -> Option<Omission> {
              restart. `disk: { journaled_names: false }` keeps it writable",
             tests(FAULTS),
         ),
-        "loss-skipped-for-members" => (
-            "the loss of a node was not checked, because members were changing, missing or behind",
-            tests(TOLERANCE),
-        ),
-        "loss-skipped-for-writes" => (
-            "the loss of a node was not checked, because no write or command could be repeated",
-            tests(TOLERANCE),
-        ),
+        // Only the records of earlier releases have these two.
+        "loss-skipped-for-members" | "loss-skipped-for-writes" => {
+            let reason = "the loss of a node was not checked";
+            return Some(Omission::new(QUORUM, reason, tests(TOLERANCE)));
+        }
         "volume-without-faults" => (
             "disk faults reach at most one writer of a shared volume. Mount it read-only where a \
              node only reads",
@@ -103,17 +102,15 @@ impl RunResult {
     }
 
     /// Makes each omission of the run an obligation of its sweep, unless the scenario has no use for that
-    /// check: it has no faults, no clients or no `liveness`, or it `leaves_nodes_down`.
+    /// check: it has no faults or no `liveness`, or it `leaves_nodes_down`.
     pub fn require_omissions(&mut self, leaves_nodes_down: bool) {
         let after_faults = Some(Remedy::RunThatTests(FAULTS.to_string()));
         let has_faults = self.has_tested(FAULTS);
         let checks_liveness = self.checkers.contains_key("liveness");
-        let has_clients = !self.events.contains_key(NO_WORKLOAD.name());
         for (name, claim) in &mut self.claims {
             let is_irrelevant = (claim.remedy == after_faults && !has_faults)
                 || (OF_LIVENESS.contains(&name.as_str()) && !checks_liveness)
-                || (NEED_ALL_NODES.contains(&name.as_str()) && leaves_nodes_down)
-                || (name == "loss-skipped-for-writes" && !has_clients);
+                || (NEED_ALL_NODES.contains(&name.as_str()) && leaves_nodes_down);
             claim.is_required |= claim.remedy.is_some() && !is_irrelevant;
         }
     }
@@ -191,7 +188,7 @@ mod tests {
             (&[errors], "never", false, false),
             (&[errors], "liveness", true, false),
             (&[loss], "liveness", false, true),
-            (&[loss, "no-workload"], "liveness", false, false),
+            (&[loss], "liveness", true, false),
             (&[peers, "client-side-routing"], "liveness", false, true),
             (&[peers], "liveness", false, false),
         ] {
@@ -213,7 +210,14 @@ mod tests {
 
     #[test]
     fn each_omitted_check_can_be_accepted_by_its_name() {
-        for name in OMITTED_CHECKS.into_iter().filter(|name| *name != TOLERANCE) {
+        let parts = squall_history::ExamPart::ALL.map(|part| part.claim());
+        assert!(
+            parts
+                .iter()
+                .all(|name| OMITTED_CHECKS.contains(&name.as_str()))
+        );
+        let has_event = |name: &&str| *name != TOLERANCE && !parts.iter().any(|part| part == name);
+        for name in OMITTED_CHECKS.into_iter().filter(has_event) {
             let event = match name {
                 UNSEEN_RESTARTS => UNSEEN_RESTARTS_UNTESTED,
                 other => other,

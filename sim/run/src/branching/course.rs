@@ -14,7 +14,7 @@ use crate::{
     trial::{Stop, Trial},
 };
 use squall_collections::{Collect, DynSort};
-use squall_history::{Event, LossRun, SimTime, calls::CallFilter};
+use squall_history::{Event, ExamPart, LossRun, SimTime, calls::CallFilter};
 use squall_scenario::{Plan, PlannedStart, PlannedTrigger, ScheduledFault, Step};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,7 +39,6 @@ struct Schedule {
     triggered: Vec<(PlannedTrigger, Fault)>,
     steps: Vec<(Step, Option<Fault>)>,
     end: SimTime,
-    cut_off: Option<SimTime>,
 }
 
 /// All that determines a run, in a form that can be compared with another's.
@@ -55,6 +54,7 @@ pub struct Course {
     awaited: BTreeSet<Event>,
     /// The patterns of the contents and of the names that survive a power loss.
     surviving: [Vec<String>; 2],
+    exam: Vec<ExamPart>,
     loss_run: Option<LossRun>,
     reseed: Option<(SimTime, u64)>,
     trial: Trial,
@@ -76,6 +76,7 @@ impl Course {
                 plan.what_if().contents.clone(),
                 plan.what_if().names.clone(),
             ],
+            exam: plan.exam(),
             loss_run: plan.loss_run().cloned(),
             reseed: branch.overrides.reseed,
             trial: branch.trial.clone(),
@@ -108,14 +109,14 @@ impl Course {
         if self.surviving != other.surviving {
             times.push(past.power_loss);
         }
-        if self.loss_run != other.loss_run {
-            times.push(past.loss_trials);
+        if self.exam != other.exam || self.loss_run != other.loss_run {
+            times.push(past.exam);
         }
         if self.reseed != other.reseed {
             times.extend([self, other].map(|course| course.reseed.map(|(at, _)| at)));
         }
         if self.trial != other.trial {
-            times.push(past.loss_trials);
+            times.push(past.exam);
             times.extend([self, other].map(|course| first_effect(&course.trial, past)));
         }
         times.into_iter().flatten().min().unwrap_or(SimTime::MAX)
@@ -204,7 +205,6 @@ impl Schedule {
             triggered,
             steps: steps.iter().map(with_fault).collect(),
             end: START + plan.duration,
-            cut_off: plan.cut_off(),
         }
     }
 
@@ -216,9 +216,6 @@ impl Schedule {
         }
         if let Some(index) = first_difference(&self.steps, &other.steps) {
             times.push(past.steps.get(index).copied());
-        }
-        if self.cut_off != other.cut_off {
-            times.extend([self.cut_off, other.cut_off]);
         }
         if self.end != other.end {
             let end = self.end.min(other.end);

@@ -12,8 +12,6 @@ pub struct PauseAt {
     pub time: Option<SimTime>,
     /// The run has done this work since time 0, and is not waiting for a recovery.
     pub work: Option<u64>,
-    /// The tick is one of the [first at which a node looks stuck](Past::doubt_before).
-    pub doubts: bool,
 }
 
 /// The connection of a clone to its original process. Dropping it ends the clone.

@@ -7,10 +7,6 @@ use std::collections::BTreeMap;
 /// The least work between two samples of it.
 const WORK_SAMPLE: u64 = 256;
 
-/// The most doubts that are worth a checkpoint, and the work that must precede each of them.
-const DOUBTS_MAX: usize = 2;
-const DOUBT_SPACING: u64 = 6_000;
-
 /// The parts of its plan that a run has used, apart from those with a fixed time.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Past {
@@ -31,10 +27,8 @@ pub struct Past {
     pub(crate) closed: Option<SimTime>,
     /// A time at or before the first power loss.
     pub(crate) power_loss: Option<SimTime>,
-    /// The start of the trials of the loss of nodes.
-    pub(crate) loss_trials: Option<SimTime>,
-    /// The ticks at which a node began to look stuck.
-    doubts: Vec<SimTime>,
+    /// The time from which the run depends on its exam.
+    pub(crate) exam: Option<SimTime>,
     /// The work up to some ticks, including that of the setup phase.
     work: Vec<(SimTime, u64)>,
 }
@@ -47,21 +41,6 @@ impl Past {
             [(_, first), .., (_, last)] => last - first,
             _ => 0,
         }
-    }
-
-    /// Returns the latest of the few ticks before `time` at which a node began to look stuck.
-    pub fn doubt_before(&self, time: SimTime) -> Option<SimTime> {
-        self.doubts.iter().copied().rfind(|at| *at < time)
-    }
-
-    /// Notes such a tick, and returns whether it is worth a checkpoint.
-    pub(crate) fn note_doubt(&mut self, at: SimTime) -> bool {
-        let earlier = self.doubts.last().map_or(0, |at| self.work_before(*at));
-        let is_wanted = self.closed.is_none()
-            && self.doubts.len() < DOUBTS_MAX
-            && self.work_before(at) >= earlier + DOUBT_SPACING;
-        self.doubts.extend(is_wanted.then_some(at));
-        is_wanted
     }
 
     pub(crate) fn note_work(&mut self, at: SimTime, total: u64) {

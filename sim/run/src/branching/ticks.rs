@@ -5,7 +5,7 @@ use super::{
     course::Course,
     link::{CloneLink, PauseAt},
 };
-use crate::{context::RunContext, faults::call_triggers::CallTriggers, recovery::doubts};
+use crate::{context::RunContext, faults::call_triggers::CallTriggers};
 use squall_history::SimTime;
 use squall_scenario::Plan;
 use std::{cell::RefCell, time::Duration};
@@ -30,17 +30,12 @@ pub(crate) async fn tick(
     context.recorder.note_first_events();
     context.past().note_work(SimTime(0), machine.work_so_far());
     let mut previous = SimTime(0);
-    let mut was_doubtful = false;
     loop {
         let next = previous + TICK;
         context.set_next_tick(next);
         machine.sleep_until(next).await;
         observe(context, previous);
         previous = next;
-        let is_doubtful = doubts::has_new_doubt(context);
-        let is_new_doubt = !std::mem::replace(&mut was_doubtful, is_doubtful)
-            && is_doubtful
-            && context.past().note_doubt(context.now());
         let mut link = link.borrow_mut();
         let Some((link, course)) = link.as_deref_mut().zip(course.as_mut()) else {
             continue;
@@ -48,9 +43,8 @@ pub(crate) async fn tick(
         let is_due = |limit: SimTime| context.now() < limit && next + TICK + LATENESS >= limit;
         let is_long =
             |limit| context.past().work_before(SimTime::MAX) >= limit && !context.work.is_waiting();
-        let PauseAt { time, work, doubts } = link.pause_at();
-        let is_wanted =
-            time.is_some_and(is_due) || work.is_some_and(is_long) || (doubts && is_new_doubt);
+        let PauseAt { time, work } = link.pause_at();
+        let is_wanted = time.is_some_and(is_due) || work.is_some_and(is_long);
         if is_wanted && !context.is_ending() {
             let past = context.past_so_far();
             if let Some(branch) = link.pause(past.clone()) {

@@ -34,13 +34,14 @@ pub(crate) fn connector(
     let create = Arc::new(move |new: &NewClient| {
         let options = if new.is_healed { &healed } else { &options };
         let mut members = contacts.current();
+        members.retain(|id, _| !new.avoided.contains(id));
         if let Some(sticky) = options.sticky {
             let turn = new.ordinal as usize - 1;
             let mut node = match sticky {
                 Sticky::To(node) => node,
                 Sticky::Each => initial[turn % initial.len()],
             };
-            // A command has removed the node, or has not added it yet.
+            // A command has removed the node or has not added it yet, or an exam has cut it off.
             if contacts.nodes.contains(&node) && !members.contains_key(&node) {
                 node = Vec::from_iter(members.keys().copied())[turn % members.len()];
             }

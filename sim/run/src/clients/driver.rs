@@ -5,19 +5,19 @@ use crate::{
         client_program::StartedProgram,
         op_queue::{OpQueue, SharedOpQueue},
         progress::{Order, Progress, Shared},
+        read_back::ReadBack,
         session::Session,
     },
     faults::load_factor::LoadFactor,
-    pack::Connect,
+    pack::{Client, Connect},
     record::history_sink::HistorySink,
-    recovery::{timeouts::thinned, write_recovery::WriteRecovery},
+    recovery::write_recovery::WriteRecovery,
     service_events::{FinalReadPlan, FinalReads, Repetition},
-    thresholds::{UNSERVED_FINAL_READS_MAX, WARM_UP_FAILURES_MAX},
+    thresholds::WARM_UP_FAILURES_MAX,
 };
 use squall_collections::DynSort;
 use squall_env::Env;
-use squall_history::{ClientId, Entry, EntryKind, NodeId, Op, OpId, OpResponse, SimTime};
-use squall_judge::{DELIVERED_LATE, FINAL_READ_FAILED, RECOVERED_LATE};
+use squall_history::{ClientId, Entry, EntryKind, NodeId, Op, OpId, OpResponse, Outcome, SimTime};
 use squall_scenario::{
     ClientOptions,
     workloads::{COMMANDS, OpSource, PlannedWorkload},
@@ -31,6 +31,9 @@ use std::{
     time::Duration,
 };
 use tokio::sync::Notify;
+
+/// The number of the first write probe that is unlike those of the recovery.
+const FIRST_REPEATED_PROBE: u64 = 50_000;
 
 /// The main future of one client.
 type ClientFuture = Pin<Box<dyn Future<Output = ()> + Send>>;
@@ -68,6 +71,9 @@ impl<E: Env> Driver<E> {
             stop: false,
             healed: None,
             thins_after: None,
+            slows_after: None,
+            repeats: 0,
+            records_late_writes: false,
             clients: 0,
             running: 0,
             final_reads,
@@ -234,6 +240,12 @@ impl<E: Env> Driver<E> {
         }
     }
 
+    /// Makes clients pause at least as long as between two probes after the time `from`, so that a long
+    /// wait for the service is cheap. With `None`, they resume their usual pace.
+    pub(crate) fn slow_after(&self, from: Option<SimTime>) {
+        self.shared.lock().slows_after = from;
+    }
+
     /// Makes each client test the service with a read whenever a blocking operation, such as a lock
     /// wait, does not succeed. Otherwise an outage would look like a long wait.
     pub(crate) fn probe_after_waits(&self) {
@@ -251,7 +263,7 @@ impl<E: Env> Driver<E> {
     /// Returns the minimum time for which failed reads at the end of a run are retried, counted
     /// from the last successful read.
     pub(crate) fn read_grace(&self) -> Duration {
-        Duration::from_secs(5).max(self.shared.healed_options.timeout * 3)
+        self.shared.read_grace()
     }
 
     /// Returns the time after which a non-blocking operation is abandoned.
@@ -276,9 +288,28 @@ impl<E: Env> Driver<E> {
         first.unwrap_or(ClientId(1))
     }
 
-    /// Returns the pack's write that a healthy service accepts in any state, if it has one.
-    pub(crate) fn write_probe(&self, number: u64) -> Option<Op> {
-        self.shared.lock().final_reads.write_probe(number)
+    /// Returns the pack's write that a healthy service accepts in any state, if it has one. Its value is new.
+    pub(crate) fn write_probe(&self) -> Option<Op> {
+        let progress = &mut *self.shared.lock();
+        progress.repeats += 1;
+        progress
+            .final_reads
+            .write_probe(FIRST_REPEATED_PROBE + progress.repeats)
+    }
+
+    /// Returns a request like `op`, whose values are new if the pack can replace them.
+    pub(crate) fn renewed(&self, op: &Op) -> Op {
+        let serial = {
+            let mut progress = self.shared.lock();
+            progress.repeats += 1;
+            progress.repeats
+        };
+        let alike = self.repetitions(op, serial).into_iter().map(|it| it.op);
+        let repeated = alike
+            .rev()
+            .find(|other| other.may_write() == op.may_write());
+        let probe = || op.may_write().then(|| self.write_probe())?;
+        repeated.or_else(probe).unwrap_or_else(|| op.clone())
     }
 
     /// Replaces the nodes whose final reads are compared.
@@ -308,13 +339,9 @@ impl<E: Env> Driver<E> {
         self.shared.lock().final_reads.repetitions(op, serial)
     }
 
-    /// Returns a write whose value differs from those of the recorded probes.
-    pub(crate) fn repeated_write(&self, serial: u64) -> Option<Op> {
-        let progress = self.shared.lock();
-        let probe = progress
-            .final_reads
-            .write_probe(progress.next_op + serial + 1);
-        probe.filter(|_| progress.writes.has_succeeded())
+    /// Returns whether any write has succeeded.
+    pub(crate) fn has_written(&self) -> bool {
+        self.shared.lock().writes.has_succeeded()
     }
 
     /// Waits until a client makes progress, such as completing an operation or exiting.
@@ -328,106 +355,53 @@ impl<E: Env> Driver<E> {
         FinalReadPlan::new(&*self.shared.lock().final_reads, slack)
     }
 
-    /// Performs the reads in `plan` as the first client (c1), to verify the data at the end of the
-    /// run. Then polls for data that should expire.
-    ///
-    /// Each read is retried until it succeeds or the deadline passes. The deadline only applies
-    /// after `nodes_total` failed attempts, so that every node is tried: removed members may be up
-    /// but unable to serve. Returns the client's program if the run keeps programs.
+    /// Performs the final reads of `plan` as the first client, and retries each until the `deadline`.
+    /// Returns the client's program if the run keeps programs.
     pub(crate) fn final_reads(
         &self,
         plan: FinalReadPlan,
         deadline: SimTime,
         nodes_total: u32,
     ) -> impl Future<Output = Option<StartedProgram>> + Send + use<E> {
-        let session = Session::<E>::new(&self.shared, self.first_client());
-        let grace = self.read_grace();
-        let is_unserved = {
-            let progress = self.shared.lock();
-            progress.healed.is_some() && !progress.all_served()
+        let session = self.session();
+        let reads = ReadBack {
+            plan,
+            deadline,
+            nodes_total,
+            polls: true,
+            is_repeat: false,
         };
         async move {
-            let history = session.shared.history.clone();
             let mut client = session.connect();
-            let repeats = |read: &Op, response: &OpResponse| {
-                session.shared.lock().final_reads.repeats(read, response)
-            };
-            let (mut untried, mut deadline) = (nodes_total, deadline);
-            let note = |event| history.write(EntryKind::Event { event, node: None });
-            let mut failures = 0;
-            for read in plan.reads {
-                if is_unserved && failures == UNSERVED_FINAL_READS_MAX {
-                    break;
-                }
-                let mut first_failure: Option<SimTime> = None;
-                loop {
-                    if let Some(response) = session.perform(&mut *client, &read).await {
-                        if first_failure
-                            .take()
-                            .is_some_and(|at| history.now().since(at) > grace)
-                            && !session.shared.thinned_pause().is_zero()
-                        {
-                            note(RECOVERED_LATE);
-                        }
-                        // Many keys or slow links must not use up the time for retries.
-                        deadline = deadline.max(history.now() + grace);
-                        if repeats(&read, &response) {
-                            continue;
-                        }
-                        failures = 0;
-                        break;
-                    }
-                    if history.now() >= deadline && untried == 0 {
-                        note(FINAL_READ_FAILED);
-                        failures += 1;
-                        break;
-                    }
-                    untried = untried.saturating_sub(1);
-                    let failing = history
-                        .now()
-                        .since(*first_failure.get_or_insert(history.now()));
-                    let pause = session.shared.thinned_pause().min(thinned(failing));
-                    let pause = pause.min(deadline.since(history.now()));
-                    E::sleep(pause.max(Duration::from_millis(50))).await;
-                }
-            }
-            let follows_reads = session.shared.lock().final_reads.polls_follow_reads();
-            let mut polls = if follows_reads {
-                session.shared.lock().final_reads.looks()
-            } else {
-                plan.polls
-            };
-            let poll_deadline = history.now() + plan.poll_timeout;
-            let mut is_overtime = false;
-            while !polls.is_empty() {
-                let round_start = history.now();
-                for poll_op in &polls {
-                    while let Some(response) = session.perform(&mut *client, poll_op).await
-                        && repeats(poll_op, &response)
-                    {}
-                }
-                let remaining = session.shared.lock().final_reads.looks();
-                polls.retain(|poll_op| remaining.contains(poll_op));
-                // A read that may catch up gets the whole timeout, even if a round is slow.
-                let polled_at = if follows_reads {
-                    round_start
-                } else {
-                    history.now()
-                };
-                if polled_at > poll_deadline {
-                    polls.retain(|it| session.shared.lock().final_reads.deserves_overtime(it));
-                    if is_overtime && polls.is_empty() {
-                        note(DELIVERED_LATE);
-                    }
-                    if polls.is_empty() || polled_at > poll_deadline + plan.overtime {
-                        break;
-                    }
-                    is_overtime = true;
-                }
-                E::sleep(POLL_INTERVAL.max(thinned(polled_at.since(poll_deadline)))).await;
-            }
+            reads.perform(&session, &mut *client).await;
             let may_keep = session.shared.lock().keeps_programs;
             client.program().filter(|_| may_keep)?.take()
+        }
+    }
+
+    /// Prepares the pack for another round of final reads.
+    pub(crate) fn begin_round(&self) {
+        self.shared.lock().final_reads.begin_round();
+    }
+
+    /// Returns a new session of the first client.
+    pub(crate) fn session(&self) -> Session<E> {
+        Session::new(&self.shared, self.first_client())
+    }
+
+    /// Makes [`Self::send_late`] record writes, because further reads will observe them.
+    pub(crate) fn record_late_writes(&self) {
+        self.shared.lock().records_late_writes = true;
+    }
+
+    /// Sends a request that follows the final reads. No checker sees it, unless it may change what an
+    /// exam will read.
+    pub(crate) async fn send_late(&self, client: &mut dyn Client, op: &Op) -> Outcome {
+        let is_recorded = op.may_write() && self.shared.lock().records_late_writes;
+        if is_recorded {
+            self.session().attempt(client, op).await
+        } else {
+            self.session().call(client, op).await
         }
     }
 
@@ -439,6 +413,3 @@ impl<E: Env> Driver<E> {
         async move { drop(reads.await) }
     }
 }
-
-/// The interval between polls for data that should expire.
-const POLL_INTERVAL: Duration = Duration::from_secs(1);

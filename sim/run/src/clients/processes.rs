@@ -41,6 +41,13 @@ impl Clients {
         self.driver.get_or_init(|| driver);
     }
 
+    /// Returns the driver of the clients, which must have begun.
+    pub(crate) fn driver(&self) -> &Driver<SimEnv> {
+        self.driver
+            .get()
+            .expect("the clients begin before any fault")
+    }
+
     fn commands_of(&self, client: ClientId) -> Option<&CommandClients> {
         self.commands
             .as_ref()

@@ -25,6 +25,12 @@ pub(crate) struct Progress {
     pub(crate) healed: Option<SimTime>,
     /// The time after which the service is overdue, so that clients test it less and less often.
     pub(crate) thins_after: Option<SimTime>,
+    /// The time after which no client is faster than its probes.
+    pub(crate) slows_after: Option<SimTime>,
+    /// The number of requests that have been made from earlier ones, which keeps their values unique.
+    pub(crate) repeats: u64,
+    /// True if the writes that follow the final reads enter the history.
+    pub(crate) records_late_writes: bool,
     pub(crate) clients: u32,
     pub(crate) running: u32,
     pub(crate) final_reads: Box<dyn FinalReads>,
@@ -112,6 +118,17 @@ impl Shared {
         let overdue = |due: SimTime| thinned(self.history.now().since(due));
         let due = self.lock().thins_after;
         due.map_or(Duration::ZERO, overdue)
+    }
+
+    /// Returns whether the wait for the service has become too long for the full load.
+    pub(crate) fn is_slowed(&self) -> bool {
+        let from = self.lock().slows_after;
+        from.is_some_and(|from| self.history.now() > from)
+    }
+
+    /// Returns the time for which a failed final read is retried at least, from the last success.
+    pub(crate) fn read_grace(&self) -> Duration {
+        Duration::from_secs(5).max(self.healed_options.timeout * 3)
     }
 
     pub(crate) fn abandon_timeout(&self) -> Duration {

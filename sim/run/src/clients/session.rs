@@ -11,7 +11,9 @@ use crate::{
     pack::{Client, CurrentOp, NewClient},
 };
 use squall_env::{Env, LocalInstant};
-use squall_history::{ClientId, EntryKind, Failure, Op, OpId, OpResponse, Outcome, SimTime};
+use squall_history::{
+    ClientId, EntryKind, Failure, NodeId, Op, OpId, OpResponse, Outcome, SimTime,
+};
 use squall_scenario::workloads::OpTiming;
 use std::{marker::PhantomData, pin::pin, sync::Arc, time::Duration};
 use tokio::sync::Notify;
@@ -41,12 +43,26 @@ impl<E: Env> Session<E> {
     }
 
     pub(crate) fn connect(&self) -> Box<dyn Client> {
-        let is_healed = self.is_healed();
+        self.connect_as(self.is_healed(), vec![])
+    }
+
+    /// Creates a client with the options for a recovery, which does not contact the `avoided` nodes.
+    pub(crate) fn connect_avoiding(&self, avoided: Vec<NodeId>) -> Box<dyn Client> {
+        self.connect_as(true, avoided)
+    }
+
+    fn connect_as(&self, is_healed: bool, avoided: Vec<NodeId>) -> Box<dyn Client> {
         (self.shared.connect)(NewClient {
             ordinal: self.id.0,
             sink: self.current.sink(&self.shared.history, self.id),
             is_healed,
+            avoided,
         })
+    }
+
+    /// Makes the next operation try only `node`.
+    pub(crate) fn steer(&self, node: NodeId) {
+        self.current.steer(node);
     }
 
     fn is_healed(&self) -> bool {
@@ -163,6 +179,9 @@ impl<E: Env> Session<E> {
             let thinned = self.shared.thinned_pause();
             if !thinned.is_zero() {
                 until = until.max(ended + thinned);
+            }
+            if self.shared.is_slowed() {
+                until = until.max(ended + PROBE_INTERVAL);
             }
             tokio::select! {
                 biased;
@@ -293,6 +312,21 @@ impl<E: Env> Session<E> {
     /// Performs an operation, and records its invocation and outcome. Returns the response if it
     /// succeeded.
     pub(crate) async fn perform(&self, client: &mut dyn Client, op: &Op) -> Option<OpResponse> {
+        match self.attempt(client, op).await {
+            Outcome::Ok(response) => Some(response),
+            Outcome::Fail(_) | Outcome::Info(_) => None,
+        }
+    }
+
+    /// Sends `op` without recording it. A client that hangs leaves the outcome unknown.
+    pub(crate) async fn call(&self, client: &mut dyn Client, op: &Op) -> Outcome {
+        let limit = self.shared.abandon_timeout() + op.max_duration();
+        let called = squall_env::timeout::<E, _>(limit, client.call(op)).await;
+        called.unwrap_or_else(|_| Outcome::Info("the client reported no outcome".to_string()))
+    }
+
+    /// Like [`Self::perform`], but returns any outcome.
+    pub(crate) async fn attempt(&self, client: &mut dyn Client, op: &Op) -> Outcome {
         let id = {
             let mut progress = self.shared.lock();
             progress.next_op += 1;
@@ -312,11 +346,7 @@ impl<E: Env> Session<E> {
         self.current.set(Some(id));
         self.current
             .set_timeout(self.shared.load_factor.timeout(invoked));
-        let called = squall_env::timeout::<E, _>(
-            self.shared.abandon_timeout() + op.max_duration(),
-            client.call(op),
-        )
-        .await;
+        let outcome = self.call(client, op).await;
         self.current.set(None);
         {
             let mut progress = self.shared.lock();
@@ -324,38 +354,27 @@ impl<E: Env> Session<E> {
             let node = self.current.take_attempts().first_failure;
             progress.first_failures.extend(node.map(|node| (id, node)));
         }
-        let outcome =
-            called.unwrap_or_else(|_| Outcome::Info("the client reported no outcome".to_string()));
-        let (what, answer) = match outcome {
-            Outcome::Ok(answer) => (
-                EntryKind::Ok {
-                    op: id,
-                    output: answer.output.clone(),
-                    position: answer.position,
-                },
-                Some(answer),
-            ),
-            Outcome::Fail(Failure { code, why: reason }) => (
-                EntryKind::Fail {
-                    op: id,
-                    code: code.into(),
-                    why: reason,
-                },
-                None,
-            ),
-            Outcome::Info(reason) => (
-                EntryKind::Info {
-                    op: id,
-                    why: reason,
-                },
-                None,
-            ),
+        let what = match &outcome {
+            Outcome::Ok(answer) => EntryKind::Ok {
+                op: id,
+                output: answer.output.clone(),
+                position: answer.position,
+            },
+            Outcome::Fail(Failure { code, why }) => EntryKind::Fail {
+                op: id,
+                code: (*code).into(),
+                why: why.clone(),
+            },
+            Outcome::Info(why) => EntryKind::Info {
+                op: id,
+                why: why.clone(),
+            },
         };
         if matches!(what, EntryKind::Fail { .. }) {
             self.shared.lock().final_reads.failed(op);
         }
         history.write(what);
-        if let Some(answer) = &answer {
+        if let Outcome::Ok(answer) = &outcome {
             let mut progress = self.shared.lock();
             progress.final_reads.answered(op, answer);
             progress.writes.succeeded(id, op, invoked);
@@ -363,6 +382,6 @@ impl<E: Env> Session<E> {
             drop(progress);
             self.shared.changed.notify_one();
         }
-        answer
+        outcome
     }
 }

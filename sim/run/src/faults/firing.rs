@@ -11,7 +11,7 @@
 //! The first phase is a loop that sleeps until the next event, the [`Agenda`]'s next action or the end
 //! of the period of faults. It then takes the first of these steps that applies:
 //!
-//! 1. Handle an event, which may trigger or end faults (`handle_event`).
+//! 1. Take an exam that a fault has ordered (`take_exam`). Or handle an event, which may trigger or end faults (`handle_event`).
 //! 2. Suspend the plan while an unseen restart waits for the service (`awaits_service`).
 //! 3. At the end of the period, return, unless a last unseen restart extends it.
 //! 4. Suspend or abandon the plan if the service looks stuck ([`ProgressGate`]).
@@ -30,6 +30,7 @@
 mod assertions;
 pub(crate) mod attempts;
 mod endings;
+mod exam_step;
 mod orders;
 mod steps;
 
@@ -50,17 +51,14 @@ use crate::{
     },
     phases::test_program::TEST_ENDED,
     record::recorder::AwaitedEvent,
-    recovery::{
-        disk_error_restarts::{awaits_remount, restart, restart_read_only_nodes},
-        doubts,
-    },
+    recovery::disk_error_restarts::{awaits_remount, restart, restart_read_only_nodes},
 };
 use assertions::Assertions;
 use endings::{Ending, Running};
 use squall_effect::{DiskChange, Effect, Exemption, FailpointAction, Party};
 use squall_history::{
-    ClientId, EffectChange as Change, EffectResult, EntryKind, Event, FaultRef, NodeId, OpId,
-    SimTime, calls::CallFilter,
+    ClientId, EffectChange as Change, EffectResult, EntryKind, Event, ExamPart, FaultRef, NodeId,
+    OpId, SimTime, calls::CallFilter,
 };
 use squall_judge::find_early_faults;
 use squall_scenario::{
@@ -68,7 +66,7 @@ use squall_scenario::{
     faults::{self, Family},
 };
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     future::poll_fn,
     task::Poll,
     time::Duration,
@@ -110,6 +108,10 @@ pub(crate) struct Faults<'r> {
     gate: ProgressGate<'r>,
     /// The unseen restarts, if the run has commands.
     unseen: Option<UnseenRestarts<'r>>,
+    /// The exams that are due, each with the fault that has ordered it.
+    exams: VecDeque<(FaultRef, Vec<ExamPart>)>,
+    /// True during one of those, when no other fault may fire.
+    is_examining: bool,
     firings: u64,
     /// The rolling restarts that have started. The value is true if one upgrades the nodes.
     rolling: BTreeMap<Firing, bool>,
@@ -136,6 +138,8 @@ impl<'r> Faults<'r> {
             processes: ProcessFaults::default(),
             messages: MessageFaults::new(context, &interpreter.quorum),
             gate: ProgressGate::new(interpreter),
+            exams: VecDeque::new(),
+            is_examining: false,
             firings: 0,
             rolling: BTreeMap::new(),
             fired: Vec::new(),
@@ -219,15 +223,17 @@ impl<'r> Faults<'r> {
         }
     }
 
-    /// Fires faults until the period of faults ends. Returns false if a test program ends first, if
-    /// the service is stuck, or if a rerun omits the later faults.
+    /// Fires faults until the period of faults ends. Returns false if a test program ends first, or if
+    /// the service is stuck.
     async fn fire_until_end(&mut self) -> bool {
         let context = &self.interpreter.context;
         loop {
+            if let Some((fault, parts)) = self.exams.pop_front() {
+                Box::pin(self.take_exam(fault, parts)).await;
+                continue;
+            }
             let end = context.faults_end();
             let next = self.agenda.next().map_or(end, |at| at.min(end));
-            let cut_off = context.plan.cut_off().filter(|at| *at <= next);
-            let next = cut_off.unwrap_or(next);
             match self.next_wake(next).await {
                 Wake::Due => {}
                 Wake::NewPlan => {
@@ -235,20 +241,13 @@ impl<'r> Faults<'r> {
                     continue;
                 }
                 Wake::Event(awaited) => {
-                    for (event, host) in self.calls.take_heard() {
-                        self.react(event, Some(host), None);
-                    }
-                    self.handle_calls(self.calls.take_held());
+                    self.handle_heard_calls();
                     if awaited.event == TEST_ENDED {
                         return false;
                     }
                     self.handle_event(awaited);
                     continue;
                 }
-            }
-            if cut_off.is_some() {
-                context.extend_faults(Duration::ZERO);
-                return false;
             }
             let due = self.agenda.due_fault(context.now());
             let may_wait = next >= end || due.is_some_and(|it| it.fault.facts().unseen.is_none());
@@ -282,6 +281,14 @@ impl<'r> Faults<'r> {
                 self.perform_action(action);
             }
         }
+    }
+
+    /// Passes the latest calls to the steps and the faults that wait for them.
+    fn handle_heard_calls(&mut self) {
+        for (event, host) in self.calls.take_heard() {
+            self.react(event, Some(host), None);
+        }
+        self.handle_calls(self.calls.take_held());
     }
 
     /// Reacts to an event, and passes it to the faults that start or end with it.
@@ -467,12 +474,16 @@ impl<'r> Faults<'r> {
 
     /// Applies the remaining effects of all faults at once, and restarts the nodes that are down.
     fn end_faults_early(&mut self) {
+        self.perform_follow_ups();
+        self.stop_faults();
+    }
+
+    fn perform_follow_ups(&mut self) {
         for action in self.agenda.take_follow_ups() {
             if let Action::FollowUp(firing, fault, effect) = action {
                 self.perform(firing, &fault, effect);
             }
         }
-        self.stop_faults();
     }
 
     /// Applies the remaining effects of faults on one process, since the heal treats only whole nodes.
@@ -492,6 +503,10 @@ impl<'r> Faults<'r> {
     fn stop_faults(&mut self) {
         self.assertions
             .void("the faults were stopped early".to_string());
+        self.end_active_faults();
+    }
+
+    fn end_active_faults(&mut self) {
         for action in self.agenda.take_follow_ups() {
             if let Action::FollowUp(firing, fault, effect) = action
                 && self.processes.includes(firing)
@@ -579,18 +594,13 @@ impl<'r> Faults<'r> {
         if !self.overlaps.should_apply(firing, &effect, incarnation) {
             return;
         }
-        if let Some(Party::Node(node)) = stopped_party(&effect) {
-            doubts::record(self.interpreter, Some(node));
-        }
         if let Effect::Stop { node, .. } = effect {
             self.graces.begin(self.interpreter, firing, node);
         }
         if let Some(result) = self.interpreter.perform(fault, effect.clone()) {
             self.overlaps
                 .record(firing, &effect, result, incarnation, boots);
-            if self.interpreter.clients.commands.is_some() {
-                self.lasting.record(fault, &effect, result);
-            }
+            self.lasting.record(fault, &effect, result);
         }
         // A late remount would count against the service's availability.
         if let Effect::DegradeDisk {
@@ -653,7 +663,8 @@ impl<'r> Faults<'r> {
             for &(index, after) in &call.faults {
                 let fault = &context.plan.planned_faults()[index];
                 let is_disturbed = self.is_disturbed();
-                if after.is_zero() && !self.gate.objects(fault, is_disturbed) {
+                if after.is_zero() && !self.is_examining && !self.gate.objects(fault, is_disturbed)
+                {
                     self.fire(fault, subject);
                 } else {
                     let action = Action::Fire(fault.clone(), subject);
@@ -748,9 +759,6 @@ impl<'r> Faults<'r> {
         if context.plan.repeats_early_faults() && !self.steps.has_fault(&fault.id) {
             self.fired
                 .push((context.now(), fault.clone(), view.subject));
-        }
-        if fault.fault.info().family != Family::Load {
-            doubts::record(self.interpreter, None);
         }
         let mut effects = fault.fault.effects(view);
         let bound = (fault.bind.as_ref())

@@ -1,7 +1,7 @@
 //! Runs a plan from time 0 to its end.
 //!
 //! ```text
-//! faults and load │ heal │ recovery │ final reads │ leaders settle │ replicas converge │ errors │ end
+//! faults and load │ heal │ recovery │ final reads │ leaders settle │ replicas converge │ errors │ exam
 //! ```
 
 use crate::{
@@ -25,10 +25,10 @@ use crate::{
     recovery::{
         disk_error_restarts::{limit_remounts, try_restart},
         error_level::test_error_level,
+        exam::{Exam, track_leader},
         graceful,
         heal::{Healer, with_background},
         leadership::await_stable_leaders,
-        loss,
         probe::probe_nodes,
         quorum::QuorumMonitor,
         settle::{Replicas, settle},
@@ -36,7 +36,7 @@ use crate::{
     },
     requests,
     service_events::FinalReadPlan,
-    thresholds::{FINAL_OPS_FACTOR, PAUSE_BEFORE_READING_BACK},
+    thresholds::{FINAL_OPS_FACTOR, FULL_LOAD_AFTER_HEAL, PAUSE_BEFORE_READING_BACK},
 };
 use futures_util::FutureExt as _;
 use squall_effect::Party;
@@ -128,7 +128,7 @@ impl Director {
         if let Some((resend, commands)) = self.context.plan.resend().zip(self.commands()) {
             return self.direct_requests(resend, commands).await;
         }
-        loss::track_leader(&self.context);
+        track_leader(&self.context);
         let driver = self.start_clients();
         let healer = Healer::new(&self.interpreter);
         let play = async {
@@ -331,9 +331,16 @@ impl Director {
             let finish = no_workload::finish(&self.interpreter, self.commands(), deadline);
             with_background(finish, self.note_late_starts(healer, healed)).await;
             forbidden_events::conclude(context, &self.calls);
-            return loss::skip_losses(&self.interpreter);
+            let membership = &self.interpreter.membership;
+            let is_ready = !membership
+                .members()
+                .into_iter()
+                .any(|id| membership.is_starting(id));
+            if let Some(exam) = self.open_exam(&driver, is_ready) {
+                exam.close(false).await;
+            }
+            return;
         }
-        let mut deadline = healer.recovery_deadline(healed);
         driver.begin_recovery(healed);
         self.commands().into_iter().for_each(CommandClients::stop);
         // Pauses would count as outages against `available`.
@@ -341,26 +348,26 @@ impl Director {
         let may_thin = available.is_none_or(|it| it.until == AvailableUntil::Heal);
         let overdue = || (!healer.overtime().is_zero()).then(|| healer.recovery_due(healed));
         driver.thin_after(overdue().filter(|_| may_thin));
-        loop {
-            let review = healer.next_review(healed).min(deadline);
-            self.wait(&driver, review, || driver.has_recovered()).await;
-            if driver.has_recovered() {
-                break;
-            }
-            let has_given_up = healer.gives_up(healed);
+        let full_load = FULL_LOAD_AFTER_HEAL.min(context.plan.liveness.within);
+        driver.slow_after(may_thin.then_some(healed + full_load));
+        let recovery = async {
             // A node that had to be restarted after the heal gets the full recovery time again.
-            deadline = healer.recovery_deadline(healed);
-            if has_given_up || deadline <= review {
-                break;
+            while !driver.has_recovered() && context.now() < healer.recovery_deadline(healed) {
+                let deadline = healer.recovery_deadline(healed);
+                self.wait(&driver, deadline, || driver.has_recovered())
+                    .await;
             }
-        }
+        };
+        healer.unless_failed(healed, recovery).await;
+        let deadline = healer.recovery_deadline(healed);
         healer.note_overload();
         if driver.has_recovered() {
             healer.note_if_late(healed, healed)
         } else {
             context.note_stuck()
         }
-        try_restart(&self.interpreter, &driver).await;
+        (healer.unless_failed(healed, try_restart(&self.interpreter, &driver))).await;
+        driver.slow_after(None);
         driver.thin_after(None);
         commands::await_commands(context, &self.interpreter.membership).await;
         if self.interpreter.member_commands.is_some() {
@@ -414,7 +421,8 @@ impl Director {
         // The remaining steps take some time even if the service has recovered.
         let usual_end = || context.now() + context.plan.liveness.within / 2;
         let since = usual_end();
-        await_stable_leaders(context, healer.recovery_deadline(healed)).await;
+        let leaders = await_stable_leaders(context, healer.recovery_deadline(healed));
+        healer.unless_failed(healed, leaders).await;
         // Waiting for data to expire may have outlasted the recovery deadline.
         let replicas = settle(
             context,
@@ -437,16 +445,32 @@ impl Director {
             commands.finish(&|| healer.recovery_deadline(healed)).await;
         }
         let since = usual_end();
-        probe_nodes(context, membership, &self.pack, &driver, deadline).await;
+        let exam = self.open_exam(&driver, driver.has_recovered());
+        let probes = probe_nodes(context, membership, &self.pack, &driver, deadline);
+        healer.unless_failed(healed, probes).await;
         healer.note_if_late(healed, since);
         commands::run_checks(context, membership, driver.has_recovered()).await;
         let times = [healer.recovery_due(healed), deadline];
-        test_error_level(&self.interpreter, &self.pack, &driver, times).await;
+        let errors = test_error_level(&self.interpreter, &self.pack, &driver, times);
+        healer.unless_failed(healed, errors).await;
         forbidden_events::conclude(context, &self.calls);
-        if self.survey.is_none() {
-            let has_stragglers = replicas == Replicas::Straggling;
-            loss::try_losses(&self.interpreter, &self.pack, &driver, has_stragglers).await;
+        if let Some(exam) = exam {
+            exam.close(replicas == Replicas::Straggling).await;
         }
+    }
+
+    /// Returns the closing exam, unless the run has none or only measures its service.
+    fn open_exam<'e>(
+        &'e self,
+        driver: &'e Driver<SimEnv>,
+        has_recovered: bool,
+    ) -> Option<Exam<'e>> {
+        let context = &self.context;
+        context.past().exam.get_or_insert(context.now());
+        if self.survey.is_some() || !has_recovered {
+            return None;
+        }
+        Exam::open(&self.interpreter, driver)
     }
 
     /// If a final read has failed, captures the stacks, and records whether nothing can explain that.

@@ -1,4 +1,4 @@
-//! Completes the evidence of the `never` checker, before the run cuts off nodes or ends.
+//! Completes the evidence of the `never` checker, before the exam or the end of the run.
 //!
 //! A forbidden event is absent from a correct run, and also from any run if its selector has a typo. A
 //! prohibition therefore counts as tested only with evidence that each part of its selector could match.

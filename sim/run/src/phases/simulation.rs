@@ -30,7 +30,6 @@ use crate::{
         call_survey::CallSurvey,
         delivery_tap::DeliveryTap,
         disk_survey::DiskSurvey,
-        habits::Habits,
         recorder::{Recorded, Recorder},
         tee::tee,
     },
@@ -236,9 +235,6 @@ fn attempt(
         },
         None => whole,
     };
-    let is_cluster_of_binaries = pack.runs_binaries() && branch.plan.nodes() > 1;
-    let habits = is_cluster_of_binaries.then(|| Arc::new(Habits::new(first.nodes)));
-    let tap = (habits.clone().map(|habits| tee(habits, tap.clone()))).or(tap);
     let recorder = Arc::new_cyclic(|recorder| {
         // Even if this plan does not need the leader, a clone's plan may.
         let tap = if branch.plan.can_infer_leader() {
@@ -294,7 +290,7 @@ fn attempt(
             work: Arc::default(),
             next_tick: SimTime::MAX.0.into(),
             past: Mutex::default(),
-            habits,
+            review: Mutex::default(),
         });
         let membership = Arc::new(Membership::new(context.clone(), pack.clone()));
         let mut commands = None;
@@ -472,7 +468,7 @@ impl Simulation {
     /// Ends the run at its limit on work. Unless its history has a violation, its verdict is unknown.
     fn end_exhausted(&self) -> Ending {
         StackLog::capture(DumpReason::Aborted, &|_| true);
-        // A trial of the loss of a node may be in progress.
+        // An exam may be in progress.
         self.context.recorder.set_muted(false);
         let (event, reason) = self.context.work.ending();
         self.context.record(EntryKind::Event { event, node: None });

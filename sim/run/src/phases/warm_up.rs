@@ -80,6 +80,7 @@ async fn start(client: ClientId, connect: &Connect) -> Box<dyn Client> {
         ordinal: client.0,
         sink: StreamSink::new(|_| {}),
         is_healed: false,
+        avoided: vec![],
     });
     if let Some(program) = new.program() {
         program.start();

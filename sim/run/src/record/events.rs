@@ -152,7 +152,20 @@ impl EventDeriver {
             {
                 self.update_members(*index, voters, learners);
             }
-            return Vec::from_iter(self.forbidden_report(what));
+            let forbidden = self.forbidden_report(what);
+            // The exam needs the leader.
+            if let EntryKind::Node { node, saw } = what
+                && matches!(
+                    saw,
+                    Observation::Role {
+                        role: Role::Leader,
+                        ..
+                    }
+                )
+            {
+                self.leader = Some(*node);
+            }
+            return Vec::from_iter(forbidden);
         }
         let client = match what {
             EntryKind::Invoke { op, client, .. } => {

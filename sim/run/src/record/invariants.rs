@@ -115,6 +115,8 @@ struct Tracker {
     /// The rule, once there is a value.
     rule: Option<InvariantRule>,
     evidence: Evidence,
+    /// True if the evidence sufficed before the closing exam, whose restarts void none of it.
+    has_held: bool,
     /// The origins of the two values that violated it.
     violators: Option<[ValueSource; 2]>,
 }
@@ -146,6 +148,13 @@ impl Invariants {
     /// Notes that a fault has taken effect.
     pub(crate) fn note_fault(&mut self) {
         self.has_fault = true;
+    }
+
+    /// Notes that the closing exam begins.
+    pub(crate) fn note_exam(&mut self) {
+        for tracker in self.by_name.values_mut() {
+            tracker.has_held = tracker.state(self.has_fault) == InvariantState::Held;
+        }
     }
 
     /// Checks `values`, and returns the invariant's first violation.
@@ -203,6 +212,7 @@ impl Tracker {
             return InvariantState::Violated;
         }
         let gap = match self.rule {
+            _ if self.has_held => None,
             Some(rule) if !self.evidence.is_empty() => self.evidence.gap(rule, has_fault),
             _ => Some(self.reason.as_str()),
         };

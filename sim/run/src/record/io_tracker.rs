@@ -137,6 +137,10 @@ impl IoTracker {
         self.seen().senders.get(&node) == Some(&true)
     }
 
+    pub(crate) fn has_peer_messages(&self) -> bool {
+        self.seen().peer_messages
+    }
+
     /// Returns the events to record at the end of the run.
     pub(crate) fn findings(&self) -> Vec<EntryKind> {
         let seen = self.seen();

@@ -5,8 +5,8 @@
 //! ```
 //!
 //! One client repeats the run's requests without retries, across nodes, operations and keys. This
-//! follows the final reads and is not recorded, so its writes cannot hide a lost one. Only errors
-//! that outlast the deadline enter the history. The engine then reruns the plan without faults, and
+//! follows the final reads, so its writes cannot hide a lost one. The history gets only the errors
+//! that outlast the deadline, and the writes that an exam will read. The engine then reruns the plan without faults, and
 //! that run measures the same requests.
 //!
 //! The survey uses new values, and starts with the keys that had errors. If none of its requests

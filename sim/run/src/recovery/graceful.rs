@@ -89,7 +89,10 @@ pub(crate) fn record_restarts(context: &RunContext, membership: &Membership) {
             .collect(),
         aftermath: plan.liveness.within,
     };
-    for notice in context.recorder.inspect(|history| terms.assess(history)) {
+    for notice in context
+        .recorder
+        .inspect(|history| terms.assess(&squall_history::without_exam(history)))
+    {
         context.record(notice.into());
     }
 }

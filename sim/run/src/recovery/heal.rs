@@ -7,11 +7,11 @@ use crate::{
     faults::interpreter::Interpreter,
     recovery::{
         disk_error_restarts::{nodes_needing_restart, restart},
-        lasting_crash::{lasting_crash, may_give_up},
+        failure::{Failure, REVIEW, failure, may_give_up},
         load_meter::{LoadMeter, were_clients_congested},
         timeouts,
     },
-    thresholds::HEAL_EXIT_WAIT,
+    thresholds::{FAILOVERS_AFTER_FAILURE, HEAL_EXIT_WAIT},
 };
 use squall_effect::ClockChange;
 use squall_effect::Party;
@@ -34,7 +34,7 @@ pub(crate) struct Healer<'r> {
     within: OnceLock<Duration>,
     /// The further time in which a recovery is late, but no violation.
     overtime: OnceLock<Duration>,
-    /// The time at which the run has given up the rest of that.
+    /// The time at which the run has stopped waiting, because it had failed.
     gave_up: OnceLock<SimTime>,
 }
 
@@ -171,25 +171,44 @@ impl<'r> Healer<'r> {
         })
     }
 
-    /// Returns the next time at which [`Self::gives_up`] should be called.
-    pub(crate) fn next_review(&self, healed: SimTime) -> SimTime {
-        let next = self.interpreter.context.now() + self.within() / 2;
-        let next = may_give_up(self.interpreter).then(|| next.max(self.recovery_due(healed)));
-        next.unwrap_or(SimTime::MAX)
-            .min(self.recovery_deadline(healed))
+    /// Runs `wait`, unless it takes long and the run [gives up](Self::gives_up) meanwhile.
+    pub(crate) async fn unless_failed(&self, healed: SimTime, wait: impl Future<Output = ()>) {
+        let context = &self.interpreter.context;
+        let review = async {
+            let patience = context.plan.slowest_failover() * FAILOVERS_AFTER_FAILURE;
+            context.sleep(patience.min(self.within())).await;
+            while !self.gives_up(healed) {
+                context.sleep(REVIEW).await;
+            }
+        };
+        if self.gave_up.get().is_none() {
+            tokio::select! {
+                biased;
+                () = Box::pin(wait) => {}
+                () = review, if may_give_up(context) => {}
+            }
+        }
     }
 
-    /// Ends the overtime if a crash has decided the verdict, and the service has had time to do without
-    /// that node. Returns whether it has ended.
+    /// Ends all waits for the service if the run has failed, and returns whether they have ended. A service
+    /// whose nodes all run again after a crash keeps its time, and loses only the overtime.
     pub(crate) fn gives_up(&self, healed: SimTime) -> bool {
-        let context = &self.interpreter.context;
-        let now = context.now();
-        let is_overtime =
-            (self.recovery_due(healed)..self.recovery_deadline(healed)).contains(&now);
-        let is_old = |crash: SimTime| now.since(crash) >= self.within() / 2;
-        if is_overtime && lasting_crash(self.interpreter, healed).is_some_and(is_old) {
-            _ = self.gave_up.set(now);
-            let event = squall_judge::OVERTIME_ENDED;
+        let Interpreter {
+            context,
+            membership,
+            ..
+        } = self.interpreter;
+        let is_down = |id: &NodeId| !context.machine.is_running(context.machine.node(*id));
+        let is_hopeless = |failure| {
+            failure == Failure::OfScenario
+                || context.now() >= self.recovery_due(healed)
+                || membership.members().iter().any(is_down)
+        };
+        if may_give_up(context)
+            && failure(context).is_some_and(is_hopeless)
+            && self.gave_up.set(context.now()).is_ok()
+        {
+            let event = squall_judge::WAIT_ENDED;
             context.record(EntryKind::Event { event, node: None });
         }
         self.gave_up.get().is_some()

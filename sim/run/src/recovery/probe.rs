@@ -1,7 +1,7 @@
 //! Finds nodes that are ready but serve nothing.
 //!
 //! Clients avoid such a node, so no checker would notice it. A standby serves nothing either, so a
-//! node is reported only on evidence that it is not one. The requests of this test are not recorded.
+//! node is reported only on evidence that it is not one. Only writes that an exam will read are recorded.
 
 use crate::{
     clients::driver::Driver,
@@ -49,6 +49,7 @@ struct Probe<'a> {
     context: &'a RunContext,
     membership: &'a Membership,
     pack: &'a Arc<dyn Pack>,
+    driver: &'a Driver<SimEnv>,
     nodes: Vec<NodeId>,
     servers: Servers,
     requests: Vec<Op>,
@@ -80,6 +81,7 @@ pub(crate) async fn probe_nodes(
         context,
         membership,
         pack,
+        driver,
         nodes,
         requests: requests(context, driver, !servers.report_state),
         servers,
@@ -116,7 +118,6 @@ fn ready_nodes(context: &RunContext, membership: &Membership) -> Vec<NodeId> {
 }
 
 /// Returns reads if there are any. Otherwise, if `may_write`, returns operations such as a dequeue.
-/// The final reads are over, so no checker sees their effects.
 fn requests(context: &RunContext, driver: &Driver<SimEnv>, may_write: bool) -> Vec<Op> {
     let mut requests = driver.final_read_plan(Duration::ZERO).reads;
     if requests.is_empty() {
@@ -274,7 +275,7 @@ impl Probe<'_> {
             .iter()
             .map(|op| op_timeout + op.max_duration())
             .sum();
-        let params = self.context.plan.params().clone();
+        let (params, driver) = (self.context.plan.params().clone(), self.driver.clone());
         let (host, (sender, receiver)) = (machine.client_host(1), oneshot::channel());
         machine.end_process(host, false);
         machine.boot(host, move |_| async move {
@@ -288,7 +289,7 @@ impl Probe<'_> {
                 sink: StreamSink::new(drop),
             };
             let client = pack.client(client);
-            _ = sender.send(reaction(client, node, requests).await);
+            _ = sender.send(reaction(&driver, client, node, requests).await);
             Ok(())
         });
         let reaction = tokio::select! {
@@ -301,12 +302,17 @@ impl Probe<'_> {
 }
 
 /// Sends `requests` until one succeeds, and classifies the traffic with `node`.
-async fn reaction(mut client: Box<dyn Client>, node: NodeId, requests: Vec<Op>) -> Reaction {
+async fn reaction(
+    driver: &Driver<SimEnv>,
+    mut client: Box<dyn Client>,
+    node: NodeId,
+    requests: Vec<Op>,
+) -> Reaction {
     let process = Process::running().expect("a client runs in a simulated process");
     process.take_contacts();
     let mut served = None;
     for (index, request) in requests.iter().enumerate() {
-        if let Outcome::Ok(_) = client.call(request).await {
+        if let Outcome::Ok(_) = driver.send_late(&mut *client, request).await {
             served = Some(index);
             break;
         }

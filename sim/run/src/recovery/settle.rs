@@ -82,6 +82,7 @@ pub(crate) async fn settle(
         .since(context.now())
         .saturating_sub(context.plan.overtime());
     let due = deadline.min(context.now() + usual.max(settling(&context.plan)));
+    let earliest = due.min(context.now() + settling(&context.plan));
     await_stable_processes(context, membership, due).await;
     loop {
         membership.query_final_states(deadline).await;
@@ -111,7 +112,7 @@ pub(crate) async fn settle(
         } else {
             deadline
         };
-        if is_done || context.now() >= end || (context.now() >= due && gives_up()) {
+        if is_done || context.now() >= end || (context.now() >= earliest && gives_up()) {
             if !is_done {
                 context.note_stuck();
             }

@@ -12,6 +12,7 @@ mod damage;
 mod degrade;
 mod disk;
 mod dns;
+pub(crate) mod exam;
 pub(crate) mod facts;
 mod failpoint;
 mod family;
@@ -113,6 +114,7 @@ pub const REGISTRY: &[FaultKind] = &[
     FaultKind::of::<dns::Slow>(),
     FaultKind::of::<dns::Fail>(),
     FaultKind::of::<dns::Stale>(),
+    FaultKind::of::<exam::Exam>(),
 ];
 
 /// The kinds with which an aimed swarm degrades all links or disks. Each entry is equally likely.

@@ -40,6 +40,7 @@ use crate::{
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
+use squall_history::ExamPart;
 use std::time::Duration;
 
 /// The version of the scenario and plan format that this build reads and writes.
@@ -92,8 +93,7 @@ arguments! {
         world_seed: PlanOnly<Number<0, { u64::MAX }>>,
         /// the timing seed of the system's setup phase, which 64 consecutive seeds share
         setup_seed: PlanOnly<Number<0, { u64::MAX }>>,
-        /// whether a run of binaries wakes every 50 ms, where experiments can branch from it. Only such a
-        /// run looks for stuck nodes, and ends its overtime after a crash
+        /// whether a run of binaries wakes every 50 ms, where experiments can branch from it
         ticks: PlanOnly<bool>,
         /// the words by which a run without `leadership` recognizes the winner of an election. They
         /// only aim faults
@@ -161,6 +161,9 @@ arguments! {
         repeat_early_faults: PlanOnly<bool>,
         /// the requirement that the system recovers after the faults end
         liveness: LivenessSection = LivenessSection::default(),
+        /// the parts of the exam with which each run ends. If omitted, all that the system guarantees,
+        /// or none in a scenario without faults
+        exam: Option<UniqueList<ExamPart>>,
         /// a limit on the length of outages
         available: Option<Available>,
         /// the requirement that a connected quorum serves writes during faults
@@ -499,6 +502,7 @@ impl Spec {
             allow_untested: UniqueList(self.allow_untested.iter().cloned().map(Prose).collect()),
             repeat_early_faults: PlanOnly(self.repeats_early_faults.then_some(true)),
             liveness: self.liveness_section(is_plan, derives_deadline),
+            exam: self.exam.clone().map(UniqueList),
             available: self.available.clone(),
             quorum_writes: self.quorum_writes.clone(),
             latency_bound: self.latency_bound.clone(),

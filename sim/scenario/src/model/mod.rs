@@ -14,6 +14,7 @@ mod crash_states;
 mod dependency;
 mod document;
 mod entry;
+mod exam;
 mod expectations;
 mod fault_checks;
 mod growth;

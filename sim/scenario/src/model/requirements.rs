@@ -258,6 +258,7 @@ impl Scenario {
             service: _,
             unsupported_faults: _,
             opt_in_faults: _,
+            exam: _,
             unsupported_workloads: _,
             numeric_workloads: _,
             all_workloads: _,
@@ -337,6 +338,8 @@ impl Spec {
             liveness: _,
             overtime: _,
             stable_leader: _,
+            // A run reports each part that it cannot take.
+            exam: _,
             // These describe the file, or result from planning.
             name: _,
             about: _,

@@ -14,7 +14,7 @@ use crate::{
     requests::Resend,
     workloads::{COMMANDS, Workload},
 };
-use squall_history::{Event, EventKind, Op};
+use squall_history::{Event, EventKind, ExamPart, Op};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 /// The event recorded when a run outlasts its `duration` to repeat its early faults.
@@ -96,6 +96,8 @@ pub struct Spec {
     pub(crate) overtime: Duration,
     /// Whether leadership must settle after the faults end.
     pub stable_leader: bool,
+    /// The value of the key `exam`. See [`Spec::exam`].
+    pub(crate) exam: Option<Vec<ExamPart>>,
     /// The limit on the length of outages, if any.
     pub available: Option<Available>,
     /// The time limit, if any, within which a quorum of connected nodes must serve writes while

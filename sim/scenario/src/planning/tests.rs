@@ -198,6 +198,7 @@ fn a_swarm_uses_every_kind_over_many_seeds_and_few_in_each() {
     }
     assert!(all.insert("action"), "only a system file has actions");
     for kind in [
+        "exam",
         "preempt",
         "promote",
         "send",

@@ -1,7 +1,8 @@
 //! Searches for the smallest plan that still fails, by delta debugging (Zeller and Hildebrandt
 //! 2002). The entry point is [`shrink`].
 //!
-//! 1. If a run is expensive, make it cheap with a few bold edits (`descent`).
+//! 1. Remove the parts of the exam that the failure does not need (`exam`).
+//!    If a run is expensive, make it cheap with a few bold edits (`descent`).
 //!    Remove the faults that had no effect (`idle`).
 //!    Then try small plans, with a few faults and operations from the failing run (`sketch`).
 //!    If none fails, remove workloads, clients and faults while the operations are still
@@ -27,6 +28,7 @@ mod descent;
 mod draw;
 mod edits;
 mod evidence;
+mod exam;
 mod hosts;
 mod idle;
 mod oracle;
@@ -49,7 +51,7 @@ pub use oracle::{FailingRun, Oracle, PlanSize, Steadier};
 use shrinker::Shrinker;
 pub use shrinker::{is_expensive, variations};
 use squall_collections::DynSort;
-use squall_history::{Entry, SimTime};
+use squall_history::{Entry, SimTime, exam_part_at};
 pub use step_ids::with_plain_ids;
 pub use times::cut_off;
 
@@ -62,10 +64,12 @@ pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dy
 
 /// Like [`shrink`], and uses the violation's witness in `run` to decide what to remove first.
 pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Plan {
+    let plan = &plan.ending_with(exam_part_at(&run.history, run.at));
     let mut shrinker = Shrinker::new(plan, run, oracle);
     if shrinker.drop_requests() {
         return shrinker.best;
     }
+    shrinker.drop_exam_parts(run);
     let without_writes = shrinker.drop_warm_up_writes();
     let run = without_writes.as_ref().unwrap_or(run);
     let cheaper = shrinker

@@ -85,6 +85,7 @@ impl<'s> Draft<'s> {
         if let Some(calibration) = scenario.calibration().filter(|_| plan.can_infer_leader()) {
             plan.leader_line.clone_from(&calibration.leader_line);
         }
+        plan.state_exam();
         // All tests of a program share one setup phase.
         if plan.has_setup_phase() && !plan.runs_test() {
             let spacing = if plan.swarm_shape.feedback {

@@ -92,6 +92,8 @@ pub struct BinarySystem {
     pub guarantees: Guarantees,
     /// The names of the gaps that all scenarios of this system accept.
     pub allow_untested: Vec<String>,
+    /// The only parts of the exam that its runs take by default, if they are limited.
+    pub exam: Option<Vec<squall_history::ExamPart>>,
 }
 
 impl BinarySystem {
@@ -103,6 +105,7 @@ impl BinarySystem {
             service,
             unsupported_faults: Vec::new(),
             opt_in_faults: Vec::new(),
+            exam: None,
             unsupported_workloads: Vec::new(),
             numeric_workloads: Vec::new(),
             all_workloads: Vec::new(),

@@ -5,7 +5,7 @@ use super::{
     role::assign_roles,
 };
 use squall_effect::budget::Tolerance;
-use squall_history::NodeId;
+use squall_history::{ExamPart, NodeId};
 use std::{collections::BTreeMap, ops::RangeInclusive, sync::Arc, time::Duration};
 
 /// Everything that the planner and the damage budget know about a system's nodes.
@@ -34,6 +34,8 @@ pub struct Profile {
     pub params: AllowedParams,
     /// The service's guarantees across restarts and disk errors.
     pub guarantees: Guarantees,
+    /// The only parts of the exam that its runs take by default, if they are limited.
+    pub exam: Option<Vec<ExamPart>>,
     /// The system file, if the nodes are binaries.
     pub binary: Option<Arc<BinarySystem>>,
     /// The system's gRPC methods, if all of them are known.
@@ -80,6 +82,7 @@ impl Profile {
             opt_in_faults: file.map_or(vec![], |file| file.opt_in_faults.clone()),
             params: AllowedParams::default(),
             guarantees: file.map(|file| file.guarantees.clone()).unwrap_or_default(),
+            exam: file.and_then(|file| file.exam.clone()),
             binary,
             methods: None,
         }

@@ -77,6 +77,8 @@ fn every_fault_kind_meets_every_request_kind() {
     let mut kinds: BTreeSet<_> = faults::REGISTRY.iter().map(|kind| kind.name).collect();
     // Two of these apply only to binaries, a plain `grow` includes a promotion, and `send` is load.
     kinds.retain(|kind| !["action", "preempt", "promote", "send"].contains(kind));
+    // An exam consists of other kinds.
+    kinds.remove("exam");
     // Only binaries use DNS.
     kinds.retain(|kind| !kind.starts_with("dns-"));
     let mut expected = pairs(kinds, &all);

@@ -277,7 +277,7 @@ fn print_report(replay: &Replay<'_>, args: &Args, systems: &Systems) -> Result<E
         mode,
         &output,
         systems,
-        |checked, recording| {
+        |_, checked, recording| {
             if let Some(name) = replay.prefer_new_violation(checked)? {
                 eprintln!("note: of the violations below, this plan was saved for {name}");
             }

@@ -12,7 +12,10 @@ use squall_engine::{
     history, interrupt,
     known::KnownSources,
     regression,
-    run::{CheckedRun, Recording, SeedSearch, SeedsEvent, SeedsOptions, StopAt, run_within_limits},
+    run::{
+        CheckedRun, Recording, SeedSearch, SeedsEvent, SeedsOptions, StopAt, examine_early,
+        run_within_limits,
+    },
     scenario::LoadedScenario,
     sweep::{DEFAULT_SEED_COUNT, mark_gap, result_of_run, sweep_of_run},
 };
@@ -205,7 +208,7 @@ fn print_probe_report(
     };
     let command = replay.to_string();
     let mode = Mode::Replay { command };
-    run_and_print(&probe.plan(0), mode, &output, systems, |_, _| Ok(None))
+    run_and_print(&probe.plan(0), mode, &output, systems, |_, _, _| Ok(None))
 }
 
 fn run_one(
@@ -223,13 +226,13 @@ fn run_one(
     }
     let mut is_known = false;
     let mode = Mode::Run { loaded };
-    let exit = run_and_print(&plan, mode, &args.output, systems, |checked, _| {
-        mark_gap(&loaded.scenario, &plan, checked);
+    let exit = run_and_print(&plan, mode, &args.output, systems, |plan, checked, _| {
+        mark_gap(&loaded.scenario, plan, checked);
         if args.junit.junit.is_some() || !known.disabled {
             let sweep = sweep_of_run(
                 &loaded.scenario,
                 &args.scenario,
-                &plan,
+                plan,
                 checked,
                 &known,
                 systems,
@@ -271,7 +274,7 @@ fn run_regression(
     })?;
     drop(progress);
     let shown = regression::attempt_plan(plan, outcome.decisive.unwrap_or(0));
-    let exit = run_and_print(&shown, mode, output, systems, |checked, _| {
+    let exit = run_and_print(&shown, mode, output, systems, |shown, checked, _| {
         // The bug may be in the service's startup.
         let verdicts = &mut checked.report.verdicts;
         verdicts.retain(|(name, _)| *name != EARLY_FAULTS);
@@ -279,7 +282,7 @@ fn run_regression(
             let sweep = sweep_of_run(
                 &loaded.scenario,
                 &args.scenario,
-                &shown,
+                shown,
                 checked,
                 known,
                 systems,
@@ -332,18 +335,18 @@ pub(crate) enum Mode<'a> {
     Replay { command: String },
 }
 
-/// Runs one plan, prints its report and saves it if necessary. `preface` may return a line to
+/// Runs one plan, or else its branch that fails, prints its report and saves it if necessary. `preface` may return a line to
 /// print before the report.
 pub(crate) fn run_and_print(
     plan: &Plan,
     mode: Mode<'_>,
     output: &Output,
     systems: &Systems,
-    preface: impl FnOnce(&mut CheckedRun, &Recording) -> Result<Option<String>, Error>,
+    preface: impl FnOnce(&Plan, &mut CheckedRun, &Recording) -> Result<Option<String>, Error>,
 ) -> Result<Exit, Error> {
-    let (loaded, replay) = match mode {
-        Mode::Run { loaded } => (Some(loaded), None),
-        Mode::Replay { command } => (None, Some(command)),
+    let (loaded, replay) = match &mode {
+        Mode::Run { loaded } => (Some(*loaded), None),
+        Mode::Replay { command } => (None, Some(command.clone())),
     };
     let (source, is_replay) = (loaded.map(|it| it.source.as_str()), replay.is_some());
     let mut recording = Recording::new(plan, systems)?;
@@ -364,7 +367,15 @@ pub(crate) fn run_and_print(
         }
         result => result?,
     };
-    if let Some(line) = preface(&mut checked, &recording)? {
+    let branch = {
+        let (_progress, _limits) = (show_run_progress("examining"), enforce_limits(systems));
+        examine_early(plan, &checked, systems)?
+    };
+    if let Some(branch) = branch {
+        output.print_note(&format!("note: {}\n", branch.end));
+        return run_and_print(&branch.plan, mode, output, systems, preface);
+    }
+    if let Some(line) = preface(plan, &mut checked, &recording)? {
         output.print_note(&format!("{line}\n"));
     }
     if let Some(path) = &output.history {

@@ -1,6 +1,11 @@
 //! Tests whether a plan has a violation without any of its faults.
 
-use super::{bench::under, jobs::Question, on_bench, signature::without};
+use super::{
+    bench::under,
+    jobs::Question,
+    on_bench,
+    signature::{all_faults, without},
+};
 use crate::{
     Error,
     lab::{budget::Budget, experiment::Lab},
@@ -16,7 +21,7 @@ const TIMINGS: u64 = 5;
 
 /// Returns `plan` without faults under each timing, if it has faults and all can be removed.
 fn calm_plans(plan: &Plan) -> Option<Vec<Plan>> {
-    if plan.faults.is_empty() {
+    if all_faults(plan).is_empty() {
         return None;
     }
     let calm = without(&without_regression(plan.clone()), |_| true)?;

@@ -4,7 +4,7 @@
 //! also shifts the timing of all that follows. A fault therefore counts as needed only after it has
 //! been left out under as many timings as the plan's failure rate calls for.
 //!
-//! The plan first ends just after its violation, and is tried without faults. From the strongest
+//! The restarts of the exam count as faults. The plan first ends just after its violation, and is tried without faults. From the strongest
 //! class down, each class is then weakened or else removed, and a change that still fails is kept.
 //! A disk error, damage to a file, a failpoint or a graceful stop is tried as a kill, in case it
 //! only ended the process, or made Squall restart it (`own_restarts`). Faults are then removed in
@@ -19,7 +19,7 @@ use super::{
     bench::{Bench, FailedPlan, under},
     jobs::Observed,
     own_restarts,
-    signature::{class_of, is_on_ladder, rank, replaced, weakened, without},
+    signature::{all_faults, class_of, is_on_ladder, rank, replaced, weakened, without},
     work,
 };
 use crate::lab::{
@@ -27,7 +27,7 @@ use crate::lab::{
     series::Halt,
 };
 use squall_collections::Collect;
-use squall_history::{SimTime, calls::Period};
+use squall_history::{ExamPart, SimTime, calls::Period};
 use squall_report::{Cause, NeededFault, Trials};
 use squall_scenario::{
     Plan, ScheduledFault, When,
@@ -73,6 +73,8 @@ struct Evidence {
 #[derive(Clone)]
 pub(super) struct Reduction {
     pub(super) plan: Plan,
+    /// Its [faults](all_faults).
+    faults: Vec<ScheduledFault>,
     /// The plan's run under its own timing.
     pub(super) run: Arc<Observed>,
     /// The ids of the faults that took effect in the original run.
@@ -143,8 +145,11 @@ impl Reduction {
             bench.skip_overtime(&plan, false);
         }
         let run = bench.observe(plan.clone())?;
+        // The run is the same without the parts that follow its violation.
+        let plan = plan.ending_with(run.exam);
+        let faults = all_faults(&plan);
         let has_fired = |fault: &&ScheduledFault| run.fault(id_of(fault)).is_some();
-        let mut fired = plan.faults.iter().filter(has_fired);
+        let mut fired = faults.iter().filter(has_fired);
         let original = fired
             .clone()
             .map(|fault| id_of(fault).to_string())
@@ -152,11 +157,11 @@ impl Reduction {
         let had_power_loss = fired.any(|fault| class_of(fault) == POWER_LOSS);
         Ok(run.fails().then(|| Reduction {
             plan: plan.clone(),
+            faults: faults.clone(),
             run: run.clone(),
             original,
             had_power_loss,
-            planned: (plan
-                .faults
+            planned: (faults
                 .iter()
                 .map(|fault| (id_of(fault).to_string(), fault.fault.need())))
             .collect(),
@@ -178,8 +183,7 @@ impl Reduction {
             run: self.run.clone(),
         };
         let reduced = work::reduce(bench, &mut best);
-        self.plan = best.plan;
-        self.run = best.run;
+        self.adopt(best.plan, best.run);
         bench.wants_history = false;
         reduced.and_then(|()| self.find_classes(bench))
     }
@@ -191,6 +195,18 @@ impl Reduction {
             .violated_at
             .and_then(|at| ending_after(&self.plan, at));
         self.offer(bench, shorter)?;
+        let last = self.run.exam;
+        let alone = self
+            .plan
+            .retaining_exam(|part| last.is_none_or(|last| part == last));
+        self.offer(
+            bench,
+            Some(alone).filter(|alone| alone.exam() != self.plan.exam()),
+        )?;
+        if last.is_some_and(ExamPart::restarts) {
+            let is_planned = |fault: &ScheduledFault| self.plan.faults.contains(fault);
+            self.offer(bench, self.without(is_planned))?;
+        }
         self.offer(bench, self.without(|_| true)).map(drop)
     }
 
@@ -293,7 +309,7 @@ impl Reduction {
 
     /// Returns the faults that took effect, in the order in which they did.
     pub(super) fn fired(&self) -> impl DoubleEndedIterator<Item = &ScheduledFault> {
-        let planned = |id: &str| self.plan.faults.iter().find(|fault| id_of(fault) == id);
+        let planned = |id: &str| self.faults.iter().find(|fault| id_of(fault) == id);
         self.run
             .fired
             .iter()
@@ -323,7 +339,7 @@ impl Reduction {
             for chunk in self.redundant().chunks(size) {
                 let smaller = self.without(|fault| chunk.iter().any(|id| id == id_of(fault)));
                 let has_class = |plan: &Plan, fault| {
-                    (plan.faults.iter()).any(|other| class_of(other) == class_of(fault))
+                    (all_faults(plan).iter()).any(|other| class_of(other) == class_of(fault))
                 };
                 let smaller =
                     smaller.filter(|plan| self.fired().all(|fault| has_class(plan, fault)));
@@ -422,6 +438,12 @@ impl Reduction {
         )
     }
 
+    fn adopt(&mut self, plan: Plan, run: Arc<Observed>) {
+        // An earlier part may now expose the violation.
+        self.plan = plan.ending_with(run.exam);
+        (self.faults, self.run) = (all_faults(&self.plan), run);
+    }
+
     /// Adopts `candidate` if it fails, and returns whether it did.
     fn offer(&mut self, bench: &mut Bench<'_>, candidate: Option<Plan>) -> Result<bool, Halt> {
         let Some(plan) = candidate else {
@@ -430,8 +452,7 @@ impl Reduction {
         let run = bench.observe(plan.clone())?;
         let fails = run.fails();
         if fails {
-            self.plan = plan;
-            self.run = run;
+            self.adopt(plan, run);
         } else {
             self.is_costly = run.is_costly();
         }
@@ -502,7 +523,9 @@ impl Reduction {
         let Some(candidate) = candidate else {
             return Ok(evidence);
         };
-        let changed = self.fired().find(|fault| !candidate.faults.contains(fault));
+        let changed = self
+            .fired()
+            .find(|fault| !all_faults(&candidate).contains(fault));
         let Some(changed) = changed.and_then(|fault| self.run.fault(id_of(fault))) else {
             return Ok(evidence);
         };
@@ -621,7 +644,8 @@ impl Reduction {
                 is_certain,
             });
         }
-        let is_gone = |id: &&String| self.run.fault(id).is_none();
+        let is_of_exam = |id: &str| ExamPart::ALL.iter().any(|part| part.fault().id == id);
+        let is_gone = |id: &&String| self.run.fault(id).is_none() && !is_of_exam(id);
         cause.harmless = self.original.iter().filter(is_gone).cloned().collect();
         cause.has_shortest_schedule = self.has_shortest_schedule;
         let has_kill = cause.faults.iter().any(|fault| fault.need == KILL);

@@ -4,7 +4,7 @@ use super::{
     allowance::FINISH_S,
     bench::{Bench, Notes},
     jobs::Question,
-    signature::{class_of, without},
+    signature::{all_faults, class_of, has_same_faults, without},
 };
 use crate::{
     Error,
@@ -74,6 +74,8 @@ fn rerun_for_severity(
     cause: &mut Cause,
 ) -> Result<(), Halt> {
     let ends = match (symptom_of(finding), finding.at_s) {
+        // The exam has no other client, and nothing follows its reads.
+        _ if finding.exam.is_some() => return Ok(()),
         (Some(SymptomKind::StaleOrLost), Some(at_s)) => {
             // Other clients may overwrite the key between the last fault and the read.
             let read = SimTime((at_s * 1e9) as u64);
@@ -128,7 +130,8 @@ pub(super) fn consequences(
         finding.manifestation() == origin.manifestation()
             || (finding.checker == origin.checker && Place::is_corruption(&origin.checker))
     };
-    let classes = plan.faults.iter().map(class_of).collect_set();
+    let plan = &plan.ending_with(result.violations().filter_map(|finding| finding.exam).max());
+    let classes = all_faults(plan).iter().map(class_of).collect_set();
     let lacking = classes
         .into_iter()
         .map(|class| without(plan, |fault| class_of(fault) == class));
@@ -136,7 +139,7 @@ pub(super) fn consequences(
         .into_iter()
         .chain(lacking)
         .flatten();
-    for rerun in reruns.filter(|rerun| rerun.faults != plan.faults) {
+    for rerun in reruns.filter(|rerun| !has_same_faults(rerun, plan)) {
         let violations = &bench.query(&rerun, Question::Violations)?.violations;
         if !violations.iter().any(is_origin) {
             for finding in violations {

@@ -22,8 +22,8 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use squall_collections::Collect;
 use squall_history::{
-    Comparison, Entry, EntryKind, FileCallRecord, LostOperation, Party, SimTime,
-    calls::site_pattern, resent, stacks::DumpReason,
+    Comparison, Entry, EntryKind, ExamPart, FileCallRecord, LostOperation, Party, SimTime,
+    calls::site_pattern, exam_part_at, resent, stacks::DumpReason,
 };
 use squall_report::{
     Cause, CodePlace, FileSite, FiredFault, LogTemplates, Place, RunFinding, RunResult,
@@ -61,6 +61,8 @@ impl From<FailingHistory> for (Failure, String) {
 pub(crate) struct Observed {
     /// The time of the violation, if the run has it.
     pub(super) violated_at: Option<SimTime>,
+    /// The part of the closing exam in which it has shown, unless that was earlier.
+    pub(super) exam: Option<ExamPart>,
     pub(super) fired: Vec<FiredFault>,
     /// The nodes that Squall itself restarted before the violation.
     pub(super) own_restarts: Vec<OwnRestart>,
@@ -188,6 +190,7 @@ impl ObserveJob {
         };
         if let Some((failure, history)) = found.filter(is_same) {
             observed.violated_at = Some(failure.at);
+            observed.exam = exam_part_at(&history, failure.at);
             observed.fired = fired_faults(&history);
             observed.own_restarts = own_restarts::find(&history, failure.at);
             observed.comparison = resent(&history).and_then(|(_, comparison)| comparison);

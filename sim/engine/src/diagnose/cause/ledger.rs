@@ -32,12 +32,6 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
-/// The number of runs with one appearance that are saved even if repeats are cheap.
-const SAVED_MIN: usize = 3;
-
-/// The work of such runs after which no more of them are saved. Each starts from scratch.
-const SAVED_WORK_MAX: u64 = 50_000;
-
 /// The details of a cause get one of this many parts of the budget for causes, or else this work.
 const DETAILS_PARTS: u64 = 50;
 const DETAILS_MIN: u64 = 40_000;
@@ -87,13 +81,6 @@ struct Spending {
     cost: Cost,
 }
 
-/// A number of saved runs, and their work.
-#[derive(Default)]
-struct Saved {
-    count: usize,
-    work: u64,
-}
-
 #[derive(Default)]
 struct State {
     account: Account,
@@ -106,8 +93,8 @@ struct State {
     /// The part of their cost that went into possible repeats.
     repeats: Cost,
     bugs: BTreeSet<BugKey>,
-    /// The saved runs with each appearance.
-    saved: BTreeMap<String, Saved>,
+    /// The appearances that have a saved run.
+    saved: BTreeSet<String>,
     /// The appearances at an endpoint whose run is saved, or about to be.
     claimed: BTreeSet<String>,
 }
@@ -389,16 +376,12 @@ impl Ledger {
             .extend(tested.filter(|finding| finding.signature.is_some()));
     }
 
-    /// Like [`Ledger::note_bugs`], and pays for the run and counts it if it is saved.
+    /// Like [`Ledger::note_bugs`], and pays for the run and notes whether it is saved.
     pub(crate) fn note(&self, result: &RunResult, bill: Bill) {
-        let work = bill.account.total().work.max(result.work);
         self.pay(bill);
         self.note_bugs(result);
-        let mut state = self.state();
         if result.kept.is_some() {
-            let saved = state.saved.entry(Ledger::appearance(result)).or_default();
-            saved.count += if is_at_endpoint(result) { SAVED_MIN } else { 1 };
-            saved.work += work;
+            self.state().saved.insert(Ledger::appearance(result));
         }
     }
 
@@ -433,12 +416,9 @@ impl Ledger {
 
     /// Returns the appearances whose runs need saving only if they have a new bug.
     pub(crate) fn saved_enough(&self) -> Vec<String> {
-        let is_enough = |saved: &Saved| {
-            self.options.cheap_repeats && (saved.count >= SAVED_MIN || saved.work >= SAVED_WORK_MAX)
-        };
         let state = self.state();
-        let all = state.saved.iter().filter(|(_, saved)| is_enough(saved));
-        all.map(|(name, _)| name.clone()).collect()
+        let all = state.saved.iter().filter(|_| self.options.cheap_repeats);
+        all.cloned().collect()
     }
 
     /// Returns whether `result` has a new violation whose cause should be tested at some time.
@@ -479,6 +459,8 @@ impl Ledger {
         test_consequences(executor, known, plan, &mut progress.bill, result)?;
         while let Some(index) = open_finding(result, known) {
             let finding = &result.findings[index];
+            let whole = plan;
+            let plan = &plan.ending_with(finding.exam);
             let listed = listed(known, result, finding);
             let mut found = self.found(finding, progress.ignores_bugs);
             // Only an investigation finds the needs that an entry of release 75e0ba9b names.
@@ -547,7 +529,7 @@ impl Ledger {
             progress.repeats = Notes::default();
             progress.severity = Notes::default();
             outcome?;
-            test_consequences(executor, known, plan, &mut progress.bill, result)?;
+            test_consequences(executor, known, whole, &mut progress.bill, result)?;
         }
         Ok(false)
     }

@@ -9,7 +9,9 @@ use super::{
     files::surviving,
     jobs::{Observed, Question},
     own_restarts,
-    signature::{RESTART, class, class_of, replaced, weakened, without},
+    signature::{
+        RESTART, all_faults, class, class_of, has_same_faults, replaced, weakened, without,
+    },
 };
 use crate::{lab::series::Halt, violation::Target};
 use squall_collections::Collect;
@@ -78,18 +80,26 @@ pub(crate) fn note_fault_classes(
     if result.violations().next().is_none() {
         return;
     }
-    let mut classes = BTreeSet::new();
-    for fault in plan.faults.iter().filter(|fault| has_fired(id_of(fault))) {
+    let classes_of = |fault: &ScheduledFault| {
         let weaker = std::iter::successors(fault.fault.weaker(), |weaker| weaker.weaker());
         let needs = [fault.fault.need()]
             .into_iter()
             .chain(weaker.map(|weaker| weaker.need()));
-        classes.extend(needs.map(class).flat_map(names_of).map(String::from));
-    }
+        Vec::from_iter(needs.map(class).flat_map(names_of).map(String::from))
+    };
+    let fired = plan.faults.iter().filter(|fault| has_fired(id_of(fault)));
+    let classes = fired.flat_map(classes_of).collect_set();
     // A checker can have a thousand later violations without a subject.
     let is_named = |finding: &&mut RunFinding| !finding.is_later || finding.subject.is_some();
     for finding in result.findings.iter_mut().filter(is_named) {
-        finding.fault_classes = (finding.class == FindingClass::Violation).then(|| classes.clone());
+        let of_exam = finding
+            .exam
+            .map(|part| plan.ending_with(Some(part)).exam_faults());
+        let all = classes
+            .iter()
+            .cloned()
+            .chain(of_exam.iter().flatten().flat_map(classes_of));
+        finding.fault_classes = (finding.class == FindingClass::Violation).then(|| all.collect());
     }
 }
 
@@ -288,11 +298,8 @@ pub(super) fn implied(place: &BTreeSet<Place>) -> Signature {
 /// Returns `plan` with each fault that could give a failure another place weakened or else removed.
 /// Returns `None` if the plan cannot lead to `place`.
 pub(super) fn restricted(plan: &Plan, place: &BTreeSet<Place>) -> Option<Plan> {
-    let has_fault = |place: &Place| {
-        plan.faults
-            .iter()
-            .any(|fault| leads_to(class_of(fault), place))
-    };
+    let has_fault =
+        |place: &Place| (all_faults(plan).iter()).any(|fault| leads_to(class_of(fault), place));
     let needs_fault = |part: &&Place| part.is_testable() && !matches!(part, Place::Test(_));
     if !place.iter().filter(needs_fault).all(has_fault) {
         return None;
@@ -343,7 +350,7 @@ fn has_vague_place(bench: &mut Bench<'_>, plan: &Plan, is_local: bool) -> Result
 pub(super) fn has_part(bench: &mut Bench<'_>, plan: &Plan, part: &Place) -> Result<bool, Halt> {
     let is_own = |fault: &ScheduledFault| leads_to(class_of(fault), part);
     let is_needed = |bench: &mut Bench<'_>| {
-        let rest = without(plan, is_own).filter(|rest| rest.faults != plan.faults);
+        let rest = without(plan, is_own).filter(|rest| !has_same_faults(rest, plan));
         if rest.map_or(Ok(true), |rest| bench.fails(rest))? {
             return Ok(false);
         } else if !matches!(part, Place::Failed(..)) {
@@ -377,7 +384,7 @@ pub(super) fn has_part(bench: &mut Bench<'_>, plan: &Plan, part: &Place) -> Resu
         Place::Needs(class) => {
             let weaker = weakened(plan, class).filter(|_| *class == RESTART);
             match weaker.or_else(|| without(plan, |fault| leads_to(class_of(fault), part))) {
-                Some(rest) if rest.faults != plan.faults => {
+                Some(rest) if !has_same_faults(&rest, plan) => {
                     has_vague_place(bench, plan, false)? && failing(bench, &rest)?.is_none()
                 }
                 _ => false,
@@ -404,7 +411,7 @@ pub(super) fn has_place(
         return Ok(false);
     }
     let narrow = match restricted(plan, place) {
-        Some(narrow) if narrow.faults == plan.faults => Some(narrow),
+        Some(narrow) if has_same_faults(&narrow, plan) => Some(narrow),
         Some(narrow) => failing(bench, &narrow)?,
         None => None,
     };

@@ -8,7 +8,10 @@ use super::{
     bench::{Bench, under},
     files::surviving,
     place,
-    signature::{RESTART, class_of, is_on_ladder, rank, replaced, weakened, without},
+    signature::{
+        RESTART, all_faults, class_of, has_same_faults, is_on_ladder, rank, replaced, weakened,
+        without,
+    },
 };
 use crate::lab::series::Halt;
 use squall_report::{Place, Signature};
@@ -62,7 +65,7 @@ pub(super) fn restricted(plan: &Plan, signature: &Signature) -> Option<Plan> {
     }
     let is_foreign = |fault: &ScheduledFault| rank(class_of(fault)) > highest && !is_listed(fault);
     let plan = without(&plan, is_foreign)?;
-    let has = |class: &String| plan.faults.iter().any(|fault| is_of(fault, class));
+    let has = |class: &String| all_faults(&plan).iter().any(|fault| is_of(fault, class));
     signature.needs.iter().all(has).then_some(plan)
 }
 
@@ -79,7 +82,7 @@ pub(super) fn has_signature(
     let Some(mut failing) = restricted(plan, signature) else {
         return Ok(false);
     };
-    if failing.faults != plan.faults {
+    if !has_same_faults(&failing, plan) {
         let candidate = failing.clone();
         for number in 0.. {
             if number == TIMINGS {

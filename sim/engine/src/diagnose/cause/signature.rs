@@ -1,6 +1,7 @@
 //! Reduces the faults that a run needs to the classes that all runs with its bug share.
 
 use squall_collections::Collect;
+use squall_history::ExamPart;
 use squall_scenario::{
     Plan, ScheduledFault,
     faults::{
@@ -54,7 +55,25 @@ pub(super) fn class_of(fault: &ScheduledFault) -> &'static str {
 
 /// Returns `plan` without the faults that `is_removed` selects, or `None` if another needs them.
 pub(super) fn without(plan: &Plan, is_removed: impl Fn(&ScheduledFault) -> bool) -> Option<Plan> {
-    with_faults(plan, |index| !is_removed(&plan.faults[index]))
+    let removed = Vec::from_iter(plan.exam_faults().into_iter().filter(&is_removed));
+    let is_kept = |part: ExamPart| {
+        removed
+            .iter()
+            .all(|fault| fault.id != Some(part.fault().id))
+    };
+    with_faults(&plan.retaining_exam(is_kept), |index| {
+        !is_removed(&plan.faults[index])
+    })
+}
+
+/// Returns the faults of `plan`, and then the restarts of its exam, which experiments treat alike.
+pub(super) fn all_faults(plan: &Plan) -> Vec<ScheduledFault> {
+    [plan.faults.clone(), plan.exam_faults()].concat()
+}
+
+/// Returns whether two plans have the same faults, and the same restarts in their exams.
+pub(super) fn has_same_faults(plan: &Plan, other: &Plan) -> bool {
+    plan.faults == other.faults && plan.exam() == other.exam()
 }
 
 /// Returns `plan` with each fault for which `replace` has another. Returns `None` if there is none.
@@ -62,8 +81,17 @@ pub(super) fn replaced(
     plan: &Plan,
     replace: impl Fn(&ScheduledFault) -> Option<Box<dyn Fault>>,
 ) -> Option<Plan> {
-    let mut scenario = plan.clone().into_written();
-    let mut is_changed = false;
+    // The only replacement for a part of the exam is a restart in place of the power loss.
+    let mut is_changed = plan
+        .exam_faults()
+        .iter()
+        .any(|fault| replace(fault).is_some());
+    let mut parts = plan.exam();
+    if is_changed {
+        parts.retain(|part| !part.restarts());
+        parts.push(ExamPart::Restart);
+    }
+    let mut scenario = plan.with_exam(parts).into_written();
     for scheduled in &mut scenario.faults {
         if let Some(fault) = replace(scheduled) {
             scheduled.fault = fault;

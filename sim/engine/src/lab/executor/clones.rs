@@ -82,8 +82,6 @@ pub(crate) struct Request<'r> {
     pub(crate) record: Record,
     /// The work after which the run is parked.
     pub(crate) park_after: Option<u64>,
-    /// If true, the run leaves a checkpoint where a node begins to look stuck, for the rerun that checks it.
-    pub(crate) awaits_doubts: bool,
 }
 
 impl<'r> Request<'r> {
@@ -96,7 +94,6 @@ impl<'r> Request<'r> {
             by_phases: false,
             record: Record::Nothing,
             park_after: None,
-            awaits_doubts: false,
         }
     }
 }
@@ -273,11 +270,6 @@ impl Clones {
         } else if was_parked {
             self.make_room(tree.as_mut().ok(), 1);
         }
-        // Such a checkpoint is not worth ending another simulation, and the size of a run must be known.
-        request.awaits_doubts &= {
-            let mut pool = self.pool();
-            pool.run_memory > 0 && pool.has_room(copies)
-        };
         let serial = self.pool().runs;
         let (result, took) = timed(|| match &mut tree {
             Ok(tree) => tree.run(&mut request, course, (&earlier, planned), &**pack, serial),
@@ -290,7 +282,7 @@ impl Clones {
                 NotCloned::Impossible
             }
         })?;
-        work::charge_run(cloned.work.rest - request.change.free_work(plan, &cloned.past));
+        work::charge_run(cloned.work.rest - request.change.free_work(&cloned.past));
         if let Some(course) = own_course {
             self.remember(course, std::mem::take(&mut cloned.past));
         }

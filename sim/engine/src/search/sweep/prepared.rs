@@ -317,7 +317,7 @@ impl PreparedSweep {
 
     /// Lets experiments use `percent` of the budget to find the causes of failures. With `None`, a
     /// resumed sweep keeps its share, and a new one gets a quarter. With `cheap_repeats`, only the first
-    /// runs of a bug are saved, and the limit on failures counts bugs.
+    /// run of a bug is saved, and the limit on failures counts bugs.
     pub fn with_causes(mut self, percent: Option<u64>, cheap_repeats: bool) -> PreparedSweep {
         let mut causes = CauseOptions {
             percent: DEFAULT_CAUSE_PERCENT,

@@ -28,11 +28,13 @@ use crate::{
         work,
     },
     later::{BRIEF, THOROUGH, add_later_violations},
-    run::{CheckedRun, Recording, StopAt, run_in_clone, single::ClonedRun},
+    run::{
+        CheckedRun, EarlyEnd, Recording, StopAt, examine_early, run_in_clone, single::ClonedRun,
+    },
     scenario::{self, LoadedScenario},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::SimTime;
+use squall_history::{ExamPart, SimTime, without_exam};
 use squall_judge::{Verdict, VerdictKind};
 use squall_report::{RunFinding, RunResult, RunStatus, Sweep, TestResult};
 use squall_run::{Pack, has_spent_livelock_share, livelock_share};
@@ -143,6 +145,8 @@ pub(crate) struct SeedTask {
     pub(super) trace: Option<(SimTime, SimTime)>,
     /// The conclusions of its reruns, if an earlier execution has reached any.
     pub(super) concluded: Option<Concluded>,
+    /// The branch to run in place of the plan, if an earlier execution has found that it fails.
+    pub(super) branch: Option<EarlyEnd>,
     /// The file to write the history to, for comparison with a second run.
     pub(super) history: Option<OsString>,
     /// The [appearances](Ledger::appearance) with which a failed run is probably a repeat, and is not saved.
@@ -172,6 +176,8 @@ pub(crate) struct SeedRun {
     pub(crate) test: TestFacts,
     /// The [`SeedTask::trace`] with which to repeat a failure that has not been saved.
     pub(super) trace: Option<(SimTime, SimTime)>,
+    /// The [`SeedTask::branch`] for a repeat of this run.
+    pub(super) branch: Option<EarlyEnd>,
     /// The [`SeedTask::concluded`] for a repeat of this run.
     pub(super) concluded: Option<Concluded>,
 }
@@ -200,6 +206,7 @@ impl From<RunResult> for SeedRun {
             test: TestFacts::default(),
             trace: None,
             concluded: None,
+            branch: None,
         }
     }
 }
@@ -230,6 +237,7 @@ impl SeedTask {
             stops_at_limits: false,
             trace: None,
             concluded: None,
+            branch: None,
             history: None,
             saved_enough: vec![],
             start: Start::Clone,
@@ -280,6 +288,10 @@ impl SeedTask {
             }
         };
         let plan = attempt_plan(&plan, self.attempt.unwrap_or(0));
+        let plan = self
+            .branch
+            .and_then(|end| end.branch_of(&plan))
+            .unwrap_or(plan);
         Ok(LoadedTask { loaded, plan })
     }
 
@@ -359,7 +371,6 @@ impl SeedTask {
         let change = Change::default();
         let request = clones::Request {
             park_after: self.park_after,
-            awaits_doubts: plan.nodes() > 1,
             ..clones::Request::new(plan, &change)
         };
         let clone = || match self.start {
@@ -410,8 +421,9 @@ impl SeedTask {
 
 fn with_coverage(scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> RunResult {
     let mut record = RunResult::of(&checked.report, &checked.run.history);
-    note_coverage(&mut record, scenario, plan, &checked.run.history);
-    let outcomes = FaultOutcomes::of(&checked.run.history, &checked.report.facts);
+    let history = without_exam(&checked.run.history);
+    note_coverage(&mut record, scenario, plan, &history);
+    let outcomes = FaultOutcomes::of(&history, &checked.report.facts);
     note_claims(&mut record, scenario, plan, &outcomes);
     record
 }
@@ -501,7 +513,7 @@ impl Task for SeedTask {
     type Output = SeedRun;
 
     fn execute(self, systems: &Systems) -> Result<SeedRun, Error> {
-        let LoadedTask { loaded, plan } = self.load(systems)?;
+        let LoadedTask { loaded, mut plan } = self.load(systems)?;
         systems.memo().expect(self.concluded.clone());
         let mut recording = Recording::new(&plan, systems)?;
         recording.window = self.trace.filter(|_| !matches!(self.save, Save::Nowhere));
@@ -509,7 +521,7 @@ impl Task for SeedTask {
         let ((ran, exceeded), spent) = work::metered(simulate);
         let Simulated {
             result,
-            is_unrecorded,
+            mut is_unrecorded,
             setup_work,
         } = match ran {
             Ok(simulated) => simulated,
@@ -534,6 +546,13 @@ impl Task for SeedTask {
             }
             checked.mark_exceeded(limit);
         }
+        let (failed, of_branch) = work::metered(|| examine_early(&plan, &checked, systems));
+        let mut branch = self.branch;
+        if let Some(failed) = failed? {
+            // The run that is saved will repeat the branch.
+            (branch, plan, checked, is_unrecorded) =
+                (Some(failed.end), failed.plan, failed.checked, true);
+        }
         if let Some(path) = self
             .history
             .as_ref()
@@ -547,7 +566,8 @@ impl Task for SeedTask {
         let mut record = self.record(&loaded.scenario, &plan, &checked);
         let mut notice = None;
         // Whether a run is saved depends on others, so the work of that is left out.
-        record.work = spent.own;
+        record.work = spent.own + of_branch.own;
+        (record.notes).extend(branch.map(|end| (ExamPart::KIND.to_string(), end.to_string())));
         if exceeded.is_some() {
             // Another execution would stop elsewhere.
             record.digest.clear();
@@ -603,6 +623,7 @@ impl Task for SeedTask {
             test: test.unwrap_or_default(),
             notice,
             trace: trace.flatten(),
+            branch,
             concluded: Concluded::of(&checked.run.digest, &checked.run.history),
             ..record.into()
         })

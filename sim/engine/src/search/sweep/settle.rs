@@ -2,7 +2,7 @@
 //!
 //! There are two steps, so that a sweep can take the second in the order of its seeds. The outcome of
 //! [`Launcher::start`] is the same whenever it is called. [`Launcher::finish`] depends on the earlier
-//! runs: only the first failures of a kind are saved and confirmed.
+//! runs: only the first failure of a kind is saved and confirmed.
 
 use super::{
     event::SweepEvent,
@@ -124,6 +124,7 @@ impl Launcher<'_> {
         request.task.saved_enough.clear();
         request.task.park_after = None;
         request.task.trace = first.trace;
+        request.task.branch = first.branch;
         request.task.concluded = first.concluded.take();
         if !must_boot && first.setup_work >= Some(COSTLY_SETUP) {
             request.repeat = Start::RecordedClone;

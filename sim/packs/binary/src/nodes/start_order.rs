@@ -1,4 +1,4 @@
-//! Delays the first start of a node until the roles in its `depends_on` are far enough.
+//! Delays the first start of a node, and its start in an exam, until the roles in its `depends_on` are far enough.
 
 use crate::file::{Condition, NodeKind, Topology};
 use squall_env::Env;
@@ -8,7 +8,8 @@ use std::time::Duration;
 /// The interval at which a waiting node tests its conditions.
 const POLL: Duration = Duration::from_millis(20);
 
-/// Waits for the dependencies of `kind`. A condition stays met, so a restart does not wait.
+/// Waits for the dependencies of `kind`. A condition stays met, so a restart does not wait, unless
+/// all nodes start together.
 pub(crate) async fn await_dependencies(kind: &NodeKind, topology: &Topology, own: &Lifecycle) {
     for (role, awaited) in &kind.depends_on {
         let nodes = topology
@@ -16,6 +17,10 @@ pub(crate) async fn await_dependencies(kind: &NodeKind, topology: &Topology, own
             .filter(|it| it.role.as_ref() == Some(role));
         let nodes = Vec::from_iter(nodes.map(|it| own.of_node(it.id)));
         let (is_met, goal): (fn(&Lifecycle) -> bool, _) = match awaited.0 {
+            Condition::Started if own.starts_with_all() => (Lifecycle::has_launched_again, "start"),
+            Condition::Healthy if own.starts_with_all() => {
+                (Lifecycle::is_ready_again, "become healthy")
+            }
             Condition::Started => (Lifecycle::has_launched, "start"),
             Condition::Healthy => (Lifecycle::was_ever_ready, "become healthy"),
             Condition::Completed => (Lifecycle::has_completed, "complete"),

@@ -85,6 +85,27 @@ fn stall_lines(report: &RunReport, history: &[Entry]) -> String {
 }
 
 /// Returns the lines that state what the result rests on.
+/// Names the parts of the exam that ran, and each one that has exposed a violation.
+fn exam_lines(report: &RunReport, history: &[Entry]) -> String {
+    let Some(parts) = crate::basis::describe_exam(history) else {
+        return String::new();
+    };
+    let mut out = format!("exam        {parts}\n");
+    for (checker, verdict) in &report.verdicts {
+        if let Verdict::Invalid(witness) = verdict
+            && let Some(part) = squall_history::exam_part_at(history, witness.at)
+        {
+            out += &format!(
+                "{:12}`{}` exposed {checker}/{}\n",
+                "",
+                part.name(),
+                witness.kind
+            );
+        }
+    }
+    out
+}
+
 fn remark_lines(report: &RunReport, history: &[Entry]) -> String {
     let mut out = String::new();
     for it in Basis::remarks_on(&RunResult::of(report, history)) {
@@ -320,7 +341,7 @@ pub(super) fn run_detailed(
         .expect(infallible);
     }
     if r.verdict() == VerdictKind::Valid
-        && let Some(note) = failing_writes(history)
+        && let Some(note) = failing_writes(&squall_history::without_exam(history))
     {
         writeln!(out, "            only {}", flat(&note)).expect(infallible);
     }
@@ -337,6 +358,7 @@ pub(super) fn run_detailed(
     };
     writeln!(out, "faults      {} fired{idle}", r.facts.faults.len()).expect(infallible);
     out += &reasons_for_no_effect(history, &missed);
+    out += &exam_lines(r, history);
     out += &assertions::assertion_lines(r, history);
     out += &invariants::invariant_lines(history);
     out += &remark_lines(r, history);

@@ -58,6 +58,11 @@ impl<'r> Assertions<'r> {
         self.void.get_or_insert(reason);
     }
 
+    /// Returns whether no further assertion can be checked.
+    pub(super) fn is_void(&self) -> bool {
+        self.void.is_some()
+    }
+
     /// Notes that the event which `step` waits for has occurred in time.
     pub(super) fn meet(&mut self, step: &Step, event: Event) {
         if step.is_required && self.admit(step) {

@@ -23,6 +23,7 @@ impl Faults<'_> {
                     .clients
                     .send(fault, is_write, count, &through);
             }
+            Order::Exam(parts) => self.exams.push_back((fault.clone(), parts)),
             Order::Action { name, on } => self.run_action(fault, &name, on),
             Order::Preempt {
                 on,

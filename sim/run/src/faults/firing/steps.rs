@@ -8,11 +8,15 @@
 //! `require` is a wait too, and `never` begins once the step's own fault has fired.
 
 use super::{Faults, assertions::LAST_STEP_MARGIN};
-use crate::{context::RunContext, faults::agenda::Action};
+use crate::{
+    context::RunContext,
+    faults::agenda::Action,
+    recovery::failure::{Failure, failure, may_give_up},
+};
 use squall_effect::Party;
 use squall_history::{
-    EffectChange, EffectResult, EntryKind, Event, FaultRef, NodeId, Notice, Observation, OpId,
-    SimTime, calls::trigger_observation,
+    EffectChange, EffectResult, EntryKind, Event, ExamPart, FaultRef, NodeId, Notice, Observation,
+    OpId, SimTime, calls::trigger_observation,
 };
 use squall_scenario::{
     PlannedFault, PlannedStart, Step, StepWait, WAIT_KIND, faults::Family, format_duration,
@@ -37,6 +41,8 @@ enum Stage {
     Queued(usize),
     /// The last step has fired at the first time, and the faults end by the second.
     Ending(SimTime, SimTime),
+    /// The run has failed, and performs no further step.
+    Abandoned,
     Finished,
 }
 
@@ -133,10 +139,17 @@ impl Faults<'_> {
                 self.follow_fault(self.steps.all[self.steps.current - 1], start);
                 Stage::Ready
             }
-            Stage::Ready | Stage::Due | Stage::Ending(..) | Stage::Finished => {
+            Stage::Ready | Stage::Due | Stage::Ending(..) | Stage::Abandoned | Stage::Finished => {
                 unreachable!("no step has an action")
             }
         };
+        let context = &self.interpreter.context;
+        // The remaining waits could neither test an assertion nor change the verdict.
+        let has_failed = || may_give_up(context) && failure(context) == Some(Failure::OfScenario);
+        if self.steps.has_timed_out && self.assertions.is_void() && has_failed() {
+            self.steps.stage = Stage::Abandoned;
+            return context.extend_faults(Duration::ZERO);
+        }
         self.run_steps();
     }
 
@@ -308,7 +321,8 @@ impl Faults<'_> {
         (self.steps.new_leader).take_if(|_| fault.fault.info().family != Family::Load);
         let (subject, now) = (self.steps.subject, self.interpreter.context.now());
         let start = self.interpreter.context.recorder.inspect(<[_]>::len);
-        if !self.gate.objects(fault, was_disturbed) {
+        // The next step waits for an exam, which only the scheduler can take.
+        if fault.fault.kind() != ExamPart::KIND && !self.gate.objects(fault, was_disturbed) {
             self.fire(fault, subject);
             return self.follow_fault(step, start);
         }

@@ -87,7 +87,7 @@ fn generic(context: &RunContext, driver: &Driver<SimEnv>) -> Vec<Ranked> {
     }
     ops.retain(|op| !op.may_write() && op.max_duration().is_zero());
     if !context.recorder.inspect(Servers::of).report_state {
-        ops.extend(driver.repeated_write(0));
+        ops.extend(driver.write_probe().filter(|_| driver.has_written()));
     }
     let failed = context.recorder.inspect(|history| {
         let (mut last, mut failed) = (None, Vec::new());

@@ -48,8 +48,6 @@ pub(super) struct Sampler {
     requests: Vec<Repetition>,
     /// The pause before each request.
     pub(super) pause: Duration,
-    /// The number of attempts so far, which makes their values unique.
-    serial: u64,
     /// The number of times that each request has been sent.
     turns: Vec<usize>,
     /// The node that last served each operation that only one node serves.
@@ -79,7 +77,6 @@ impl Sampler {
             nodes,
             requests,
             pause: Duration::ZERO,
-            serial: 0,
             leaders: BTreeMap::new(),
         }
     }
@@ -98,25 +95,12 @@ impl Sampler {
 
     /// Sends a request to `node`. Returns the node that served it, or the error.
     async fn attempt(&mut self, request: usize, node: NodeId) -> Result<NodeId, String> {
-        self.serial += 1;
-        let op = &self.requests[request].op;
-        let renewed = self.driver.repetitions(op, self.serial).pop();
-        let op = match renewed {
-            Some(renewed) => renewed.op,
-            None if op.may_write() => self
-                .driver
-                .repeated_write(self.serial)
-                .unwrap_or(op.clone()),
-            None => op.clone(),
-        };
+        let op = self.driver.renewed(&self.requests[request].op);
         self.sink.attempts().steer(node);
-        let timeout = self.driver.abandon_timeout();
-        let outcome = squall_env::timeout::<SimEnv, _>(timeout, self.client.call(&op)).await;
-        match outcome {
-            Ok(Outcome::Ok(_)) => Ok(self.sink.attempts().server.unwrap_or(node)),
-            Ok(Outcome::Fail(failure)) => Err(failure.why),
-            Ok(Outcome::Info(why)) => Err(why),
-            Err(_) => Err("the client reported no outcome".to_string()),
+        match self.driver.send_late(&mut *self.client, &op).await {
+            Outcome::Ok(_) => Ok(self.sink.attempts().server.unwrap_or(node)),
+            Outcome::Fail(failure) => Err(failure.why),
+            Outcome::Info(why) => Err(why),
         }
     }
 

@@ -1,6 +1,9 @@
 //! The moves that several backbones share.
 
-use super::timeline::{Start, Timeline, readable};
+use super::{
+    policy::Demand,
+    timeline::{Start, Timeline, readable},
+};
 use crate::{
     faults::build::{
         self, CrashState, Direction, Kill, Kind, LoseUnsynced, Partition, Pause, Shape,
@@ -227,8 +230,13 @@ impl Timeline<'_> {
         self.wait(down);
     }
 
-    /// Ends the run so that the final reads come from the disks, or from another replica.
+    /// Ends the run so that the final reads come from the disks, or from another replica. The exam
+    /// of a cluster does that too, after it has looked at the memory that this would cure. Only a run
+    /// that aims at storage then needs a power loss that no recovery precedes.
     pub(super) fn expose_storage(&mut self) {
+        if self.nodes > 1 && self.demand != Demand::Storage && self.plan.exam_cuts_power() {
+            return;
+        }
         if !self.one_in(3) {
             self.cut_all_power();
         } else if self.nodes > 1 {

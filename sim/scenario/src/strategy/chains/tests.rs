@@ -113,7 +113,7 @@ fn without_the_kinds_that_lose_data_crashes_are_plain_kills() {
         let swarm = format!("swarm: {{ chains: all, aimed: {{}}, kinds: [{kinds}] }}");
         let text: String = plans(&[&swarm, CALIBRATION], 60)
             .iter()
-            .map(|plan| plan.to_yaml_text())
+            .map(|plan| plan.with_exam(vec![]).to_yaml_text())
             .collect();
         assert!(text.contains("kill:"));
         [

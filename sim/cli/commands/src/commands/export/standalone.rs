@@ -53,7 +53,8 @@ pub(super) fn run(
             "it has no violation now. `{verify}` tries other timings, and saves a run that fails"
         )));
     }
-    let export = Standalone::new((&file, &overrides), &replay.plan, history, &violations);
+    let history = squall_history::stage_at(history, violations[0].at);
+    let export = Standalone::new((&file, &overrides), &replay.plan, &history, &violations);
     let export = export.map_err(refuse)?;
     let paths = Vec::from_iter(export.files.iter().map(|it| dir.join(&it.0)));
     let files = paths

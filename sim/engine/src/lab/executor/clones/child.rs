@@ -146,9 +146,7 @@ impl Link {
         let services = vec![Arc::new(service(&*self.pack))];
         let profile = |_: &_| self.pack.profile();
         let scenario = parse_with_profiles("plan", &sent.yaml, &Vocabulary { services }, &profile);
-        let plan = Plan::try_from(scenario.ok()?)
-            .ok()?
-            .cut_off_at(sent.cut_off);
+        let plan = Plan::try_from(scenario.ok()?).ok()?;
         Some(match &sent.loss_run {
             Some(run) => plan.for_loss_run(run.clone(), plan.duration),
             None => plan,

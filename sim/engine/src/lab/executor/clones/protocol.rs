@@ -11,7 +11,7 @@ use rustix::net::{
     SendAncillaryMessage, SendFlags, recvmsg, sendmsg,
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{LossRun, SimTime};
+use squall_history::LossRun;
 use squall_run::{CloneRecording, Past, PauseAt};
 use squall_scenario::probe::Observed;
 use std::{
@@ -25,7 +25,6 @@ use std::{
 #[derive(Serialize, Deserialize)]
 pub(super) struct SentPlan {
     pub(super) yaml: String,
-    pub(super) cut_off: Option<SimTime>,
     pub(super) loss_run: Option<LossRun>,
 }
 

@@ -116,8 +116,7 @@ impl Tree {
                 next_parting(earlier, course, now).or(planned.filter(|_| place.is_none()))
             });
             let work = course.and(request.park_after);
-            let doubts = course.is_some() && request.awaits_doubts && created < NEW_CHECKPOINTS_MAX;
-            let pause_at = PauseAt { time, work, doubts };
+            let pause_at = PauseAt { time, work };
             let ending = match self.fork(place, request, monitor.as_ref(), pause_at) {
                 Ok((id, mut peer)) => match (peer.follow(pack, monitor.as_mut()), course) {
                     (Ok(Ending::Paused(past, own_cpu)), Some(course)) => {
@@ -186,7 +185,6 @@ impl Tree {
         let order = Order {
             plan: place.map(|_| SentPlan {
                 yaml: plan.to_yaml_text(),
-                cut_off: plan.cut_off(),
                 loss_run: plan.loss_run().cloned(),
             }),
             change: request.change.clone(),

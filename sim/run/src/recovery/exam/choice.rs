@@ -1,16 +1,14 @@
 //! Chooses the nodes that each trial cuts off.
 
-use super::evidence::{exposures, last_writer};
-use crate::{faults::interpreter::Interpreter, recovery::doubts::is_lapsing};
+use crate::faults::interpreter::Interpreter;
 use squall_collections::DynSort;
-use squall_history::{Loss, LossRun, NodeId, stream};
+use squall_history::{Entry, EntryKind, Loss, LossRun, NodeId, target_nodes};
 use squall_scenario::RoleTolerance;
-use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 pub(super) struct Choice {
-    /// The losses to try, starting with the one that is likeliest to fail.
     pub(super) losses: Vec<Loss>,
-    /// True if a fault has touched nodes that should tolerate a loss, but cannot be tested now.
+    /// True if some nodes should tolerate a loss, but cannot be tested now.
     pub(super) is_incomplete: bool,
 }
 
@@ -23,7 +21,7 @@ struct Peers {
     leader: Option<NodeId>,
     /// Those that a cluster must not count on, such as a node with a damaged disk.
     absent: Vec<NodeId>,
-    /// The others, starting with those in doubt, and then with the one that the faults hit hardest.
+    /// The others.
     followers: Vec<NodeId>,
     /// These nodes without a leader, if they claim to survive the loss of half or more of them.
     /// A minority's loss would not show that a tier has stopped using one of its nodes.
@@ -56,17 +54,13 @@ impl Peers {
         losses
     }
 
-    /// Adds the losses of a tier to [`Self::losses`]. They come last unless `is_tier_first`, because
-    /// the loss of a leader could cure a follower.
-    fn all_losses(&self, is_tier_first: bool) -> Vec<Loss> {
+    /// Adds the losses of a tier to [`Self::losses`]. They come last, because the loss of a leader
+    /// could cure a follower.
+    fn all_losses(&self) -> Vec<Loss> {
         let own = self.losses();
         let mut of_tier = Vec::from_iter(self.as_tier.iter().flat_map(|it| it.losses()));
         of_tier.retain(|loss| own.iter().all(|it| it.lost != loss.lost));
-        if is_tier_first {
-            [of_tier, own].concat()
-        } else {
-            [own, of_tier].concat()
-        }
+        [own, of_tier].concat()
     }
 
     /// Returns the loss that corresponds to one in another run, which may have had another leader.
@@ -90,7 +84,7 @@ impl Peers {
 
 /// Returns the nodes of each role, without those that have no vote. Returns `None` if the quorums
 /// are uncertain, because a change of the membership may still be in progress.
-fn replica_sets(interpreter: &Interpreter) -> Option<Vec<Vec<NodeId>>> {
+pub(super) fn replica_sets(interpreter: &Interpreter) -> Option<Vec<Vec<NodeId>>> {
     let (context, membership) = (&interpreter.context, &interpreter.membership);
     let (plan, voters) = (&context.plan, membership.voters());
     let founders = membership.founders();
@@ -137,35 +131,39 @@ fn most_lost(size: usize, initial: usize) -> usize {
     }
 }
 
-/// Chooses the losses for trials that send writes, or else that `run_commands`.
-pub(super) fn choose(interpreter: &Interpreter, run_commands: bool) -> Choice {
-    let Interpreter {
-        context,
-        membership,
-        damage,
-        ..
-    } = interpreter;
-    let (plan, recorder, machine) = (&context.plan, &context.recorder, &context.machine);
-    let exposures = recorder.inspect(|history| exposures(history, membership.started()));
-    let exposure = |id: &NodeId| exposures[id];
-    let is_running = |id: &NodeId| machine.is_running(machine.node(*id));
-    let is_absent =
-        |id: &NodeId| !is_running(id) || damage.was_damaged(*id) || membership.is_starting(*id);
-    // The last known leader may be down since, or may only have forwarded the writes.
-    let leader = recorder.leader().or_else(|| recorder.inspect(last_writer));
-    let leader = leader.filter(|id| !is_absent(id));
-    let is_leader_reported = !plan.can_infer_leader() && recorder.leader().is_some();
-    let label = format!(
-        "nodes to lose in seed {}",
-        plan.seed.as_deref().unwrap_or_default()
-    );
-    let mut rng = stream(0, &label);
-    let peers = |all: Vec<NodeId>| {
+/// Returns the node that acknowledged the last write, if that is known.
+fn last_writer(history: &[Entry]) -> Option<NodeId> {
+    let (mut writes, mut last) = (BTreeSet::new(), None);
+    for entry in history {
+        match &entry.what {
+            EntryKind::Invoke { op, ask, .. } if ask.is_plain_write() => _ = writes.insert(*op),
+            EntryKind::Ok { op, .. } if writes.remove(op) => last = Some(*op),
+            _ => {}
+        }
+    }
+    target_nodes(history).get(&last?).copied()
+}
+
+fn is_running(interpreter: &Interpreter, id: NodeId) -> bool {
+    let machine = &interpreter.context.machine;
+    machine.is_running(machine.node(id))
+}
+
+/// Returns whether a cluster must not count on this node.
+fn is_absent(interpreter: &Interpreter, id: NodeId) -> bool {
+    !is_running(interpreter, id)
+        || interpreter.damage.was_damaged(id)
+        || interpreter.membership.is_starting(id)
+}
+
+impl Peers {
+    fn of(interpreter: &Interpreter, all: Vec<NodeId>, leader: Option<NodeId>) -> Peers {
+        let (plan, recorder) = (&interpreter.context.plan, &interpreter.context.recorder);
+        let is_leader_reported = !plan.can_infer_leader() && recorder.leader().is_some();
         let leader = leader.filter(|id| all.contains(id));
         let others = all.iter().copied().filter(|id| Some(*id) != leader);
-        let (absent, mut followers): (Vec<_>, Vec<_>) = others.partition(is_absent);
-        rng.shuffle(&mut followers);
-        followers.sort_by_cached_key(|id| Reverse((is_lapsing(context, *id), exposure(id))));
+        let (absent, followers): (Vec<_>, Vec<_>) =
+            others.partition(|id| is_absent(interpreter, *id));
         let RoleTolerance { role, tolerance } = plan.tolerance_of(all[0], plan.nodes());
         let initial = role.map_or(plan.nodes() as usize, |it| it.len());
         let spare = tolerance.of(all.len()).min(most_lost(all.len(), initial));
@@ -174,14 +172,12 @@ pub(super) fn choose(interpreter: &Interpreter, run_commands: bool) -> Choice {
         let may_be_tier = all.len() == 2 || leader.is_none() || !is_leader_reported;
         let is_tier = may_be_tier && all.len() == initial && tolerated * 2 >= all.len();
         let as_tier = is_tier.then(|| {
-            let mut followers = Vec::from_iter(followers.iter().copied().chain(leader));
-            followers.sort_by_cached_key(|id| Reverse(exposure(id)));
             Box::new(Peers {
                 all: all.clone(),
                 spare: tolerated,
                 leader: None,
                 absent: absent.clone(),
-                followers,
+                followers: followers.iter().copied().chain(leader).collect(),
                 as_tier: None,
             })
         });
@@ -193,18 +189,59 @@ pub(super) fn choose(interpreter: &Interpreter, run_commands: bool) -> Choice {
             followers,
             as_tier,
         }
-    };
+    }
+}
+
+/// The nodes among which the leadership can move.
+pub(super) struct Ring {
+    pub(super) all: Vec<NodeId>,
+    /// Those that can take over.
+    pub(super) candidates: Vec<NodeId>,
+    /// The number that may be cut off, which is 0 unless all are present.
+    pub(super) spare: usize,
+    pub(super) leader: NodeId,
+}
+
+impl Ring {
+    /// Returns the one of the [`replica_sets`] that has `leader`, if any does.
+    pub(super) fn of(
+        interpreter: &Interpreter,
+        sets: Vec<Vec<NodeId>>,
+        leader: NodeId,
+    ) -> Option<Ring> {
+        let all = sets.into_iter().find(|set| set.contains(&leader))?;
+        let peers = Peers::of(interpreter, all, Some(leader));
+        let is_whole = peers.absent.is_empty() && !is_absent(interpreter, leader);
+        Some(Ring {
+            all: peers.all,
+            candidates: peers.followers,
+            spare: if is_whole { peers.spare } else { 0 },
+            leader,
+        })
+    }
+}
+
+/// Chooses the losses for trials that send writes, or else that `run_commands`.
+pub(super) fn choose(interpreter: &Interpreter, run_commands: bool) -> Choice {
+    let (context, membership) = (&interpreter.context, &interpreter.membership);
+    let (plan, recorder) = (&context.plan, &context.recorder);
     let Some(sets) = replica_sets(interpreter) else {
         let is_due = |id: &NodeId| {
             let tolerance = plan.tolerance_of(*id, plan.nodes()).tolerance;
-            exposure(id) > 0 && tolerance.of(membership.started().len()) > 0
+            tolerance.of(membership.started().len()) > 0
         };
         return Choice {
             losses: vec![],
             is_incomplete: membership.started().iter().any(is_due),
         };
     };
-    let mut sets = Vec::from_iter(sets.into_iter().map(peers));
+    // The last known leader may be down since, or may only have forwarded the writes.
+    let leader = recorder.leader().or_else(|| recorder.inspect(last_writer));
+    let leader = leader.filter(|id| !is_absent(interpreter, *id));
+    let mut sets = Vec::from_iter(
+        sets.into_iter()
+            .map(|all| Peers::of(interpreter, all, leader)),
+    );
     if let Some(LossRun::Control(loss)) = plan.loss_run() {
         // Without its faults, the plan may have other members.
         let same = sets.iter().find_map(|set| set.equivalent(loss));
@@ -217,22 +254,18 @@ pub(super) fn choose(interpreter: &Interpreter, run_commands: bool) -> Choice {
             is_incomplete: false,
         };
     }
-    let exposure_of = |set: &Peers| set.all.iter().map(exposure).max();
-    sets.retain(|set| set.claims_tolerance() && exposure_of(set) > Some(0));
+    sets.retain(Peers::claims_tolerance);
     let due = sets.len();
-    sets.retain(|set| !set.all_losses(false).is_empty());
+    sets.retain(|set| !set.all_losses().is_empty());
     // Roles may share a quorum or depend on each other, and a control run lacks no node of another.
     if !plan.roles(plan.nodes()).is_empty() {
         let mut missing = membership.members();
-        missing.retain(|id| is_absent(id) && exposure(id) > 0);
+        missing.retain(|id| is_absent(interpreter, *id));
         sets.retain(|set| missing.iter().all(|id| set.all.contains(id)));
     }
-    sets.sort_by_cached_key(|set| Reverse(exposure_of(set)));
-    // A swarm's run tries only the first loss.
-    let is_tier_first = plan.repeats_early_faults() && rng.ratio(1, 2);
-    let mut losses = Vec::from_iter(sets.iter().flat_map(|it| it.all_losses(is_tier_first)));
+    let mut losses = Vec::from_iter(sets.iter().flat_map(Peers::all_losses));
     // The recovery has already succeeded without the nodes that are down.
-    losses.retain(|loss| loss.lost.iter().any(is_running));
+    losses.retain(|loss| loss.lost.iter().any(|id| is_running(interpreter, *id)));
     Choice {
         losses,
         is_incomplete: sets.len() < due,
@@ -289,12 +322,11 @@ mod tests {
             tier.followers.extend(tier.leader.take());
             let mut peers = peers(size, 1, 0);
             peers.as_tier = Some(Box::new(tier));
-            let losses = peers.all_losses(false);
+            let losses = peers.all_losses();
             assert!(losses.starts_with(&peers.losses()));
             for id in &peers.all {
                 assert!(losses.iter().any(|it| it.needed == [*id]), "{id} of {size}");
             }
-            assert_eq!(peers.all_losses(true)[0].needed, [NodeId(size)]);
         }
     }
 
