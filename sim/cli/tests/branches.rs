@@ -25,7 +25,7 @@ faults:
   - { at: 3500ms, restart: { target: all } }";
     let found = [
         "n3 seems not to have rejoined",
-        "a later restart cures the node. This run ends its faults at 3.499s",
+        "a later restart cures the node. This run ends its faults at 3.499 s",
     ];
     for (behavior, code, parts) in [
         ("goes-silent", 1, &found[..]),
@@ -62,7 +62,7 @@ faults:
   - { at: 4500ms, restart: { target: n2 } }";
     let project = project("dies-later", "setup: []");
     project.scenario(5, &[scenario]);
-    project.expect("run s.yaml --system system.yaml", 1, &["lost-tolerance"]);
+    project.expect("run s.yaml --system system.yaml", 1, &["n2 panicked"]);
 }
 
 /// Returns the results of the only sweep in `reports`.
@@ -105,7 +105,7 @@ workloads: [register: { clients: 1, keys: 1, think: 60ms }]
 faults: [{ at: 1s, kill: { target: n1 } }]\n";
     let expects = "expect: { violation: liveness }";
     for (behavior, keys, code, part) in [
-        ("cannot-restart", "", 1, "was not served within 10 s"),
+        ("cannot-restart", "", 1, "wait-ended"),
         ("cannot-restart", expects, 0, "was not served within 190 s"),
         ("restarts-slowly", "", 0, "recovered-late"),
     ] {
@@ -128,7 +128,7 @@ fn a_restart_of_an_unready_node_does_not_hide_it() {
     );
     let kill = |at| format!("{{ at: {at}, kill: {{ target: n2, restart_after: 100ms }} }}");
     let partition = "{ at: 1500ms, partition: { isolate: n3, for: 5s } }";
-    let found = ["n2 worked earlier", "This run ends its faults at 5.999s"];
+    let found = ["n2 worked earlier", "This run ends its faults at 5.999 s"];
     for (later, code, parts) in [
         (kill("6s"), 1, &found[..]),
         (format!("{partition}, {}", kill("6s")), 1, &found),

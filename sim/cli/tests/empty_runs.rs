@@ -151,13 +151,10 @@ fn a_restarted_node_must_rejoin() {
     project.scenario(2, &[LOAD, RESTART]);
     let replica =
         |mode| project.replicas(&format!("clients: false, ports: {{ client: 80 }}, {mode}"));
-    for mode in [
-        "args: [hangs-again]",
-        "args: [exits-again], restart: on-exit",
-    ] {
-        replica(mode);
-        project.expect(RUN, 1, &["not-rejoined", "n2 and n3 worked earlier"]);
-    }
+    replica("args: [hangs-again]");
+    project.expect(RUN, 1, &["not-rejoined", "n2 and n3 worked earlier"]);
+    replica("args: [exits-again], restart: on-exit");
+    project.expect(RUN, 1, &["restart-loop"]);
     replica("args: [slow]");
     project.expect(RUN, 0, &[]);
 }

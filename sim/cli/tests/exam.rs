@@ -22,7 +22,7 @@ const SYSTEM: &str = "format: 1
 name: raft
 binary: ./register
 args: ['{id}', '{node_count}', '{param.bug}']
-params: { bug: [none, frozen, deaf, scar, hole, unsynced, frozen-unsynced] }
+params: { bug: [none, frozen, deaf, scar, hole, warns, slow, unsynced, frozen-unsynced] }
 ports: { client: 80 }
 setup: []
 leadership: { leader: 'leader in term (?<term>\\d+)' }
@@ -93,7 +93,7 @@ fn a_step_takes_the_exam_before_a_restart_cures_the_node() {
     project.expect(&run, 0, &[]);
     let step = "  - exam: { parts: [leaders] }\n";
     write_scenario(&project, &[CLUSTER, RETURN, step, cure]);
-    project.expect(&run, 1, &["linearizable/"]);
+    project.expect(&run, 1, &["Stale read"]);
     project.expect(RUN, 0, &[]);
 }
 
@@ -104,7 +104,7 @@ fn a_branch_reads_a_disk_before_a_checkpoint_repairs_it() {
 duration: 12s
 workloads: [register: { clients: 1, keys: 1, think: 60ms }]
 faults:
-  - { at: 2500ms, disk: { io-error: { target: { follower: 1 }, operations: [write], once: true, for: 100ms } } }";
+  - { at: 2500ms, disk: { io-error: { target: { follower: 1 }, operations: [write], once: true, for: 200ms } } }";
     let project = project(&[load]);
     project.expect(RUN, 0, &[]);
     let found = [
@@ -119,7 +119,7 @@ faults:
 fn the_cause_and_the_reduced_plan_name_the_part_that_exposed_the_damage() {
     let project = project(&[CLUSTER, RETURN]);
     let sweep = "sweep s.yaml --system system.yaml --count 1 --set bug=scar --reports r";
-    project.expect(sweep, 1, &["exam"]);
+    project.expect(sweep, 1, &["in the exam's part `restart`"]);
     let saved = records(&project, "r").pop().unwrap().kept.unwrap();
     let shrink = format!("shrink {saved} --system system.yaml --out small.yaml");
     project.expect(&shrink, 0, &[]);
@@ -156,4 +156,83 @@ faults: [{ at: 2s, pause: { target: n1, for: 100ms } }]";
     project.expect(RUN, 0, &["\nexam        restart, power-loss\n"]);
     let run = format!("{RUN} --set bug=unsynced");
     project.expect(&run, 1, &["`power-loss` exposed "]);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_forbidden_event_counts_unless_every_exam_has_it() {
+    let project = project(&[CLUSTER, RETURN, "never: [corrupt]"]);
+    let events = "events: { corrupt: skipping a corrupt entry, opened: opening the log }";
+    project.write("system.yaml", &format!("{SYSTEM}{events}"));
+    project.expect(RUN, 0, &[]);
+    let run = format!("{RUN} --set bug=warns");
+    project.expect(&run, 1, &["`restart` exposed never/"]);
+    write_scenario(
+        &project,
+        &[CLUSTER, RETURN, "never: [{ event: opened, after: 500ms }]"],
+    );
+    project.expect(RUN, 0, &[]);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_sweep_in_which_no_follower_came_to_lead_is_open() {
+    let load = "cluster: { nodes: 3 }
+duration: 4s
+workloads: [register: { clients: 1, keys: 1, think: 200ms }]
+faults: [{ at: 3s, pause: { target: n2, for: 50ms } }]
+exam: [leaders]
+";
+    let sweep = "sweep s.yaml --system system.yaml --count 1 --recheck 0% --set bug=slow";
+    let project = project(&[load, "liveness: { within: 5s, overtime: 60s }"]);
+    project.expect(
+        sweep,
+        4,
+        &["`exam/leaders` was not tested", "state `failover`"],
+    );
+    write_scenario(&project, &[load]);
+    project.write("system.yaml", &format!("{SYSTEM}failover: 20s"));
+    project.expect(sweep, 0, &[]);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_step_demands_no_more_than_the_system_file() {
+    let project = project(&[CLUSTER, RETURN, "  - exam: {}\n"]);
+    let run = format!("{RUN} --set bug=unsynced");
+    project.expect(&run, 1, &["durable"]);
+    project.write("system.yaml", &format!("{SYSTEM}exam: [quorum, restart]"));
+    project.expect(&run, 0, &[]);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_known_failure_of_a_power_loss_covers_that_of_the_exam() {
+    let project = project(&[CLUSTER, RETURN]);
+    let sweep = "sweep s.yaml --system system.yaml --count 1 --cause-share 0% --set bug=unsynced \
+        --known-failures known.yaml";
+    for (fault, code) in [("disk-lose-unsynced", 0), ("wipe", 1)] {
+        let entry = "fingerprint: [durable, linearizable], about: x, link: T-1, until: 2099-01-01";
+        let known = format!("format: 1\nknown_failures: [{{ {entry}, fault: {fault} }}]");
+        project.write("known.yaml", &known);
+        project.expect(sweep, code, &[]);
+    }
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_node_starts_although_its_dependency_needs_it_to_become_healthy() {
+    let project = Project::new();
+    let joined = "until : </dev/tcp/10.0.0.2/80; do sleep 1; done";
+    let seed = format!("[ ! -e formed ] || {joined}; : >formed; sync; echo ready; exec sleep 9999");
+    let system = format!(
+        "format: 1\nname: r\nnodes:
+  seed: {{ count: 1, binary: bash, args: [-c, '{seed}'], ready: ready }}
+  joiner: {{ count: 1, binary: ./register, depends_on: {{ seed: healthy }} }}"
+    );
+    project.write("system.yaml", &system);
+    let fault = "faults: [{ at: 1s, pause: { target: n2, for: 50ms } }]\n";
+    project.scenario(2, &[fault, "exam: [restart]"]);
+    let output = project.expect(RUN, 4, &["\nexam        restart\n"]);
+    assert!(!output.contains("invalid"), "{output}");
 }

@@ -151,7 +151,7 @@ fn a_restart_may_lower_a_value_only_if_that_is_allowed_or_data_was_destroyed() {
         (forgetful, across, "wipe: { target: n2 }", 0),
         ("echo count 2; echo count 1", "", kill, INVALID),
     ] {
-        let scenario = format!("faults: [{{ at: 3s, {fault} }}]");
+        let scenario = format!("faults: [{{ at: 3s, {fault} }}]\nexam: []");
         let project = Project::with(script, &[&format!("{rule}{keys} }}")], &scenario);
         let part = match (code, keys) {
             (0, _) => "1 fired",
@@ -161,7 +161,7 @@ fn a_restart_may_lower_a_value_only_if_that_is_allowed_or_data_was_destroyed() {
         project.expect("run s.yaml", code, &[part]);
     }
     let damage = format!(
-        "faults: [{{ at: 2s, disk: {{ truncate: {{ target: n2 }} }} }}, {{ at: 5s, {kill} }}]"
+        "faults: [{{ at: 2s, disk: {{ truncate: {{ target: n2 }} }} }}, {{ at: 5s, {kill} }}]\nexam: []"
     );
     let script = format!("{forgetful}; sleep 7; echo count 3");
     let project = Project::with(&script, &[&format!("{rule}{across} }}")], &damage);
@@ -222,7 +222,7 @@ while True:
 #[ignore = "slow; CI runs it"]
 fn a_violation_is_grouped_shrunk_kept_and_verified_by_its_name() {
     let rule = r"counts: { matches: 'count (?<n>\d+)', never_decreases: n, across_restarts: true }";
-    let scenario = "faults:\n\
+    let scenario = "exam: []\nfaults:\n\
         - { at: 2s, pause: { target: n1, for: 1s } }\n\
         - { between: 4s..6s, kill: { target: one, restart_after: 1s } }";
     let leader = "echo leader in term $1";

@@ -18,7 +18,10 @@ pub(crate) fn project(modes: &[&str], target: &str, keys: &[&str]) -> Project {
     let project = Project::with_program(include_str!("recovery/server.c"));
     let role = |(index, mode)| format!("r{index}: {{ count: 1, args: [{mode}] }}");
     let roles = Vec::from_iter(modes.iter().enumerate().map(role)).join(", ");
-    project.write("system.yaml", &format!("{SYSTEM}{VOLATILE}nodes: {{ {roles} }}\n"));
+    project.write(
+        "system.yaml",
+        &format!("{SYSTEM}{VOLATILE}nodes: {{ {roles} }}\n"),
+    );
     let fault =
         format!("faults: [{{ at: 1s, kill: {{ target: {target}, restart_after: 10ms }} }}]\n");
     // The nodes do not replicate.

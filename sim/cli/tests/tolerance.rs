@@ -52,7 +52,7 @@ fn a_follower_that_is_left_out_is_a_violation() {
 
     configure(&project, "correct", 3, "", &scenario);
     project.expect(RUN, 0, &[]);
-    assert_eq!(trials(&project).1, ["[2] survived", "[3] survived"]);
+    assert_eq!(trials(&project).1, ["[3] survived", "[2] survived"]);
 }
 
 #[test]
@@ -80,11 +80,11 @@ fn a_later_restart_does_not_hide_a_follower_that_was_left_out() {
         project.scenario(14, &["cluster: { nodes: 3 }\n", LOAD, &keys]);
         let (code, parts) = match violation {
             "" => (0, vec![]),
-            _ => (1, vec![violation, "This run ends its faults at 1"]),
+            _ => (1, vec![violation]),
         };
         project.expect(RUN, code, &parts);
         let check = format!("check {} --system system.yaml", trials(&project).0);
-        project.expect(&check, code, &parts[..parts.len().min(1)]);
+        project.expect(&check, code, &parts);
     }
 }
 

@@ -43,6 +43,7 @@ mod entry;
 mod error_level;
 mod event;
 mod exam;
+mod exam_stages;
 mod execution;
 mod expectation;
 mod file_calls;
@@ -88,8 +89,9 @@ pub use effect::{Change as EffectChange, Effect, EffectResult, FaultRef, Link, P
 pub use entry::{AvailableUntil, Entry, EntryKind, EventLimit, History};
 pub use error_level::{ErrorCount, ErrorLevel, ErrorSample};
 pub use event::{CustomEvent, Event, EventKind, EventOrigin, EventSubject, general_events};
-pub use exam::{
-    ExamMark, ExamPart, Setback, Stage as ExamStage, exam_mark, exam_part_at, has_stages, stage_at,
+pub use exam::{ExamMark, ExamPart, Setback};
+pub use exam_stages::{
+    Stage as ExamStage, exam_mark, exam_part_at, has_stages, parts_of_exam, stage_at,
     stages as exam_stages, without_exam,
 };
 pub use execution::{

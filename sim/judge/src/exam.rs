@@ -73,7 +73,9 @@ pub(crate) fn check_stages(
             .filter(|it| it.has_final_reads || checker.prefix),
     );
     // The last stage includes all others.
-    let is_cleared = |last: &&StageView<'_>| checker.prefix && check(&last.view) == Verdict::Valid;
+    let is_cleared = |last: &&StageView<'_>| {
+        checker.prefix && last.has_final_reads && check(&last.view) == Verdict::Valid
+    };
     if matches!(worst, Verdict::Invalid(_)) || later.last().is_some_and(is_cleared) {
         return worst;
     }

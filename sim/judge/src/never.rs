@@ -7,8 +7,8 @@
 
 use crate::{Checker, Finding, Verdict, Witness, dropped_requests, sink::Sink};
 use squall_history::{
-    CheckStage, Entry, EntryKind, Event, EventKind, EventLimit, Expectation, Miss, NEVER, NodeId,
-    Notice, OpId, Party, SimTime, StepCheck, Subject, View,
+    CheckStage, Entry, EntryKind, Event, EventKind, EventLimit, ExamMark, Expectation, Miss, NEVER,
+    NodeId, Notice, OpId, Party, SimTime, StepCheck, Subject, View,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -148,6 +148,10 @@ struct Review<'h> {
     omitted: BTreeSet<&'h str>,
     breaches: Breaches<'h>,
     is_blind: bool,
+    /// True once the final reads are over, if an exam follows them.
+    has_exam: bool,
+    /// True during the parts of that exam, whose own effects break no rule.
+    is_in_exam: bool,
 }
 
 impl<'h> Review<'h> {
@@ -171,8 +175,15 @@ impl<'h> Review<'h> {
             EntryKind::Notice(notice) => match &**notice {
                 Notice::Step(check) => self.follow_step(check, entry.t),
                 Notice::Unchecked(omission) => _ = self.omitted.insert(&omission.name),
+                Notice::Exam(ExamMark::Opened) => self.has_exam = true,
+                Notice::Exam(ExamMark::Began(_)) => self.is_in_exam = self.has_exam,
+                Notice::Exam(ExamMark::Closed) => self.is_in_exam = false,
+                Notice::Exam(ExamMark::Exposed { event, node, at }) => {
+                    self.count(*event, (*at, *node));
+                }
                 _ => {}
             },
+            EntryKind::Event { .. } if self.is_in_exam => {}
             EntryKind::Event { event, .. } if *event == LEADER_UNSEEN => self.is_blind = true,
             EntryKind::Event { event, node } => self.count(*event, (entry.t, *node)),
             _ => {}

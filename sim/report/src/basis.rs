@@ -124,9 +124,13 @@ pub(crate) fn taken_parts(history: &[Entry]) -> impl Iterator<Item = ExamPart> {
 pub(crate) fn describe_exam(history: &[Entry]) -> Option<String> {
     let (mut taken, mut needless) = (Vec::<String>::new(), BTreeMap::<&str, Vec<&str>>::new());
     let (mut leaders, mut open) = (Vec::new(), None);
+    let unfinished = |part: ExamPart| format!("{} (not completed)", part.name());
     for mark in history.iter().filter_map(exam_mark) {
         match mark {
-            ExamMark::Began(part) => open = Some(*part),
+            ExamMark::Began(part) => {
+                taken.extend(open.replace(*part).map(unfinished));
+                leaders.clear();
+            }
             ExamMark::Led(node) if !leaders.contains(node) => leaders.push(*node),
             ExamMark::Passed(part) if leaders.is_empty() => taken.push(part.name().to_string()),
             ExamMark::Passed(part) => {
@@ -140,7 +144,7 @@ pub(crate) fn describe_exam(history: &[Entry]) -> Option<String> {
             open = None;
         }
     }
-    taken.extend(open.map(|part| format!("{} (not completed)", part.name())));
+    taken.extend(open.map(unfinished));
     let mut parts = Vec::from_iter((!taken.is_empty()).then(|| taken.join(", ")));
     let omitted = needless.iter();
     parts.extend(omitted.map(|(why, names)| format!("no {}, since {why}", names.join(" or "))));

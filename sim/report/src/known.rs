@@ -14,6 +14,7 @@ use crate::{
 };
 use attribution::{Attributed, Consequences, attribute};
 use squall_collections::{Collect, DynSort};
+use squall_judge::WAIT_ENDED;
 use std::collections::BTreeMap;
 
 /// Returns whether `scenario` runs one test of the program that `squall test` runs as `whole`.
@@ -200,10 +201,16 @@ impl KnownFailure {
         record: &RunResult,
     ) -> Option<&'static str> {
         let fingerprints = || all.iter().flat_map(|it| it.finding.fingerprints());
-        let run_has = |known: &str| fingerprints().any(|found| covers(known, found));
-        let is_quoted = |text: &str| symptom.finding.mentions(text);
-        let took_effect = |fault: &str| record.fault_took_effect(fault);
         let occurred = |event: &str| record.events.get(event) > Some(&0);
+        // A run that a crash has decided does not wait for the outage to become a violation too.
+        let is_cut_short = |known: &str| {
+            known.split('/').next() == Some("liveness") && occurred(WAIT_ENDED.name())
+        };
+        let run_has =
+            |known: &str| fingerprints().any(|found| covers(known, found)) || is_cut_short(known);
+        let is_quoted = |text: &str| symptom.finding.mentions(text);
+        let is_of_exam = |fault: &str| symptom.finding.exam.is_some_and(|it| it.acts_as(fault));
+        let took_effect = |fault: &str| record.fault_took_effect(fault) || is_of_exam(fault);
         let has_cause = self.bug.iter().all(|bug| symptom.bugs.contains(bug));
         let conditions = [
             ("witness", allows(&self.witnesses, is_quoted)),

@@ -5,10 +5,9 @@ use crate::{
     clients::standby::Standby,
     phases::work_limit::WorkLimit,
     record::{
-        divergence::ReplicaStates, history_sink::HistorySink, recorder::Recorder,
+        divergence::ReplicaStates, history_sink::HistorySink, recorder::Recorder, review::Review,
         time_limits::is_quick_error,
     },
-    recovery::failure::Review,
     requests::CallTap,
     trial::{CLOCK_RESTORED, NO_TRIAL, Trial},
 };

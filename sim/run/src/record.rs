@@ -22,6 +22,7 @@ pub(crate) mod monitor;
 pub(crate) mod node_output;
 pub(crate) mod output_survey;
 pub(crate) mod recorder;
+pub(crate) mod review;
 pub(crate) mod setup_recorder;
 pub(crate) mod skipped_tests;
 pub(crate) mod tee;

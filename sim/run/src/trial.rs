@@ -48,6 +48,8 @@ pub struct Trial {
     /// The time at which the clients stop, even within an operation. The run then has no test of the recovery,
     /// which writes, and ends with final reads that follow the heal after a pause.
     pub load_ends: Option<SimTime>,
+    /// If true, the exam pauses between a restart and its reads.
+    pub reads_late: bool,
     /// The changes to the plan's `resend` section.
     pub control: Control,
 }
@@ -64,6 +66,7 @@ pub(crate) static NO_TRIAL: Trial = Trial {
     is_serial: false,
     is_dry_run: false,
     load_ends: None,
+    reads_late: false,
     control: Control {
         order: None,
         is_patient: false,
@@ -86,10 +89,14 @@ impl Trial {
             is_serial,
             is_dry_run,
             load_ends,
+            reads_late,
             control,
         } = self;
-        let is_timed =
-            !is_serial && !is_dry_run && load_ends.is_none() && *control == Control::default();
+        let is_timed = !is_serial
+            && !is_dry_run
+            && !reads_late
+            && load_ends.is_none()
+            && *control == Control::default();
         let times = (cuts.iter().map(|cut| cut.from))
             .chain(*faults_end)
             .chain(freeze.map(|freeze| freeze.at));

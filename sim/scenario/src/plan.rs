@@ -163,6 +163,21 @@ impl Plan {
         plan
     }
 
+    /// Returns the plan without the test of errors, so that fewer writes precede its exam.
+    pub fn without_error_level(mut self) -> Plan {
+        self.written.spec.error_level = false;
+        self
+    }
+
+    /// Returns the plan of a rerun without faults that ends with the same exam.
+    pub fn for_exam_control(&self) -> Plan {
+        let mut plan = self.clone();
+        plan.remove_faults();
+        plan.set_exam(self.exam());
+        plan.rerun = Rerun::default();
+        plan
+    }
+
     /// Returns the argument of [`Plan::for_loss_run`], if that created this plan.
     pub fn loss_run(&self) -> Option<&LossRun> {
         self.rerun.loss_run.as_ref()

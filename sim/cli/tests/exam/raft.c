@@ -4,6 +4,8 @@
 // deaf      It ignores its leader, until it restarts.
 // scar      It cannot start again.
 // hole      A follower ignores a failed write. It cannot start until a checkpoint fills the hole.
+// warns     It only prints a warning at its next start.
+// slow      Every election but the first takes 15 s.
 // unsynced  Only a start and a checkpoint sync the log.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -38,7 +40,7 @@ static long now(void) {
     return time.tv_sec * 1000 + time.tv_nsec / 1000000;
 }
 
-static void wait_again(void) { deadline = now() + 500 + rand() % 500; }
+static void wait_again(void) { deadline = now() + (bug("slow") && last ? 15000 : 500) + rand() % 500; }
 
 static unsigned sum(const struct entry *entry) {
     unsigned total = 17;
@@ -106,7 +108,7 @@ static void follow(struct message *m) {
         if (++index <= last && entries[index].term == m->entries[i].term) continue;
         if (index <= last) {
             if (bug("frozen") && !frozen_at) frozen_at = index;
-            if (bug("scar")) close(open("scar", O_CREAT | O_WRONLY, 0600));
+            if (bug("scar") || bug("warns")) close(open("scar", O_CREAT | O_WRONLY, 0600));
             is_deaf = bug("deaf");
             must(!ftruncate(file, index * 64L) && !fdatasync(file));
             memset(entries + index, 0, (last + 1 - index) * 64), last = index - 1;
@@ -187,6 +189,8 @@ static void *session(void *socket) {
 
 static void recover(void) {
     must((file = open("log", O_RDWR | O_CREAT, 0600)) >= 0 && !fsync(open(".", O_RDONLY)));
+    puts("opening the log"), fflush(stdout);
+    if (bug("warns") && !unlink("scar")) puts("skipping a corrupt entry"), fflush(stdout);
     assert(access("scar", F_OK) && "the directory has only known files");
     long size = 0;
     for (long more; (more = read(file, (char *)entries + size, sizeof entries - size)); size += more) must(more > 0);

@@ -33,7 +33,7 @@ int main(int argc, char **argv) {
         int client = accept(listener, NULL, NULL);
         if (read(client, request, sizeof request - 1) > 0 && sscanf(request, "%*s /k%1u=%31s", &record.key, record.value) > 0) {
             int is_dropped = !strcmp(bug, "overwriting") && now() < ready;
-            if (*record.value && !is_dropped && write(journal, &record, sizeof record) == sizeof record)
+            if (*record.value && !is_dropped && write(journal, &record, sizeof record) == sizeof record && !fsync(journal))
                 strcpy(values[record.key], record.value);
             const char *result = !*record.value && now() < ready ? "" : values[record.key];
             dprintf(client, "HTTP/1.1 %s\r\nConnection: close\r\nContent-Length: %zu\r\n\r\n%s",

@@ -93,8 +93,9 @@ fn write(project: &Project, seed: u64, element: Element, is_disabled: bool) {
     let is_short = is_disabled && matches!(element, Element::LastStep | Element::Repetition);
     let duration = if is_short { "1100ms" } else { "3s" };
     let faults = faults.join(", ");
-    let scenario =
-        format!("format: 1\nname: s\nduration: {duration}\n{LOAD}faults: [{faults}]\n{steps}");
+    let scenario = format!(
+        "format: 1\nname: s\nduration: {duration}\n{LOAD}exam: []\nfaults: [{faults}]\n{steps}"
+    );
     project.write("scenarios/s.yaml", &scenario);
 }
 

@@ -24,7 +24,7 @@ fn a_value_from_another_node_is_no_evidence_of_a_fix() {
     };
     let [old, new] = ["leader in term 1", "leader in term 2"];
     let rule = r"one: { matches: 'leader in term (?<term>\d+)', unique: term }";
-    let kill = "faults: [{ at: 1500ms, kill: { target: n2, restart_after: 100ms } }]";
+    let kill = "faults: [{ at: 1500ms, kill: { target: n2, restart_after: 100ms } }]\nexam: []";
     let project = Project::with(&script(old, old), &[rule], kill);
     let plan = keep(&project, " --exact");
     let evidence = "  evidence: [n1, n2 after a restart]\n";

@@ -1,4 +1,4 @@
-//! Tests that the saved runs of 0c36d01e are read whole and replay with their digests. Between them
+//! Tests that the saved runs of 0c36d01e are read whole and replay with their results. Between them
 //! they have steps, a pair, a cut, and the faults `promote`, `send`, `message`, `preempt` and `action`.
 
 use super::{
@@ -128,7 +128,8 @@ fn saved_runs_replay_with_their_digests() {
         // shifts the times by nanoseconds.
         let arguments = Vec::from_iter(replay.split_whitespace());
         let warnings = text(&squall(dir.path(), &arguments).stderr);
-        if saved.is_none() || !warnings.contains("\n  cpu: ") {
+        // A run with faults now ends with an exam.
+        if run.faults == "{}" && (saved.is_none() || !warnings.contains("\n  cpu: ")) {
             assert_eq!(replayed["digest"], file("run.json")["digest"], "{replay}");
         }
     }

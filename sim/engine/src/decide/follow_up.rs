@@ -1,6 +1,6 @@
 //! Makes all further runs that the verdict on a run needs.
 
-use super::{error_control, failed_tests, loss_control, requests, slow_responses};
+use super::{error_control, exam_events, failed_tests, loss_control, requests, slow_responses};
 use crate::{
     Error, Systems,
     lab::{change::Change, executor::stop, further_runs::append},
@@ -36,6 +36,7 @@ pub(crate) fn follow_up(
             loss_control::decide(plan, change, run, systems),
         ));
     }
+    results.push(("a forbidden event", exam_events::decide(plan, run, systems)));
     if matters(IncidentKind::FailedCommand.name()) {
         results.push((
             "a failed command",

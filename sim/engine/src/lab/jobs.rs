@@ -3,8 +3,8 @@
 use crate::{
     Error, Systems,
     decide::{
-        error_control::ErrorControlJob, loss_control::LossJob, requests::ResendJob,
-        slow_responses::PatientJob,
+        error_control::ErrorControlJob, exam_events::ExamControlJob, loss_control::LossJob,
+        requests::ResendJob, slow_responses::PatientJob,
     },
     diagnose::{
         cause::{ObserveJob, OutputJob, SaveCauseJob},
@@ -36,6 +36,7 @@ const JOBS: &[Entry] = &[
     entry::<CandidateJob>(),
     entry::<DetectJob>(),
     entry::<ErrorControlJob>(),
+    entry::<ExamControlJob>(),
     entry::<FilesJob>(),
     entry::<FindFailureJob>(),
     entry::<LossJob>(),

@@ -16,7 +16,11 @@ use squall_history::{
 use squall_judge::{Verdict, VerdictKind};
 use squall_run::awaited_steps;
 use squall_scenario::{Plan, When, shrink::cut_off};
-use std::{collections::{BTreeMap, BTreeSet}, iter::repeat_n, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    iter::repeat_n,
+    time::Duration,
+};
 
 /// One in this many seeds has a branch, starting with seed 0. So does a plan without a seed.
 const SHARE: u64 = 3;
@@ -33,15 +37,20 @@ pub struct EarlyEnd {
     at: Duration,
     /// True if it examines the disks after an error, and false if the memory before a restart.
     is_on_disk: bool,
+    /// True if it then restarts the nodes too, because its run has failed there.
+    keeps_restarts: bool,
 }
 
 impl EarlyEnd {
     /// Returns the plan of the branch, unless the faults of `plan` cannot end there.
     pub fn branch_of(self, plan: &Plan) -> Option<Plan> {
-        let is_wanted = |part: ExamPart| part.restarts() == self.is_on_disk;
-        let branch = cut_off(plan, self.at)?
+        let is_wanted = |part: ExamPart| part.restarts() == self.is_on_disk || self.keeps_restarts;
+        let mut branch = cut_off(plan, self.at)?
             .with_exam(plan.exam())
             .retaining_exam(is_wanted);
+        if self.is_on_disk {
+            branch = branch.without_error_level();
+        }
         let has_faults = !branch.faults.is_empty() || !branch.steps().is_empty();
         (self.at < plan.duration && has_faults && !branch.exam().is_empty()).then_some(branch)
     }
@@ -81,6 +90,7 @@ fn early_ends(plan: &Plan, history: &[Entry]) -> Vec<EarlyEnd> {
                     let end = EarlyEnd {
                         at: since_start(*t) + AFTER_DISK_ERROR,
                         is_on_disk: true,
+                        keeps_restarts: false,
                     };
                     all.extend(repeat_n(end, plan.nodes() as usize));
                 }
@@ -109,13 +119,16 @@ fn early_ends(plan: &Plan, history: &[Entry]) -> Vec<EarlyEnd> {
                     let end = EarlyEnd {
                         at: at.saturating_sub(BEFORE_CURE),
                         is_on_disk: false,
+                        keeps_restarts: false,
                     };
                     all.extend(repeat_n(end, count));
                 }
             }
             EntryKind::Effect(effect) if effect.is_end() => match effect.change {
                 EffectChange::Load { .. } => {}
-                _ => (1..=plan.nodes()).for_each(|id| *exposures.entry(NodeId(id)).or_default() += 1),
+                _ => {
+                    (1..=plan.nodes()).for_each(|id| *exposures.entry(NodeId(id)).or_default() += 1)
+                }
             },
             _ => {}
         }
@@ -124,8 +137,8 @@ fn early_ends(plan: &Plan, history: &[Entry]) -> Vec<EarlyEnd> {
 }
 
 /// Returns the one branch that `plan` gets, if its run with this `history` has any. It examines the
-/// disks only if `may_restart`.
-fn choose(plan: &Plan, history: &[Entry], may_restart: bool) -> Option<(EarlyEnd, Plan)> {
+/// disks only if the run `is_valid`.
+fn choose(plan: &Plan, history: &[Entry], is_valid: bool) -> Option<(EarlyEnd, Plan)> {
     let seed = plan.seed.as_ref().and_then(|seed| seed.parse::<u64>().ok());
     // A service may wait for an operator, and a limit may hold only for the whole of its scenario.
     let needs_whole =
@@ -134,7 +147,8 @@ fn choose(plan: &Plan, history: &[Entry], may_restart: bool) -> Option<(EarlyEnd
         return None;
     }
     let mut all = early_ends(plan, history);
-    all.retain(|end| may_restart || !end.is_on_disk);
+    all.retain(|end| is_valid || !end.is_on_disk);
+    (all.iter_mut()).for_each(|end| end.keeps_restarts = !is_valid);
     stream(plan.world_seed(), "early exam").shuffle(&mut all);
     let mut tried = BTreeSet::new();
     all.retain(|end| tried.insert((end.at, end.is_on_disk)));
@@ -154,25 +168,47 @@ pub struct FailedBranch {
 /// Runs a branch of `plan`, if its run `checked` is one of binaries, and returns it if it fails.
 ///
 /// The run must be valid until the exam restarts its nodes. A bug that every such restart exposes then
-/// hides none in memory.
+/// hides none in memory. The branch must have the run's violations too, so that none of them is lost.
 pub fn examine_early(
     plan: &Plan,
     checked: &CheckedRun,
     systems: &Systems,
 ) -> Result<Option<FailedBranch>, Error> {
-    let history = &checked.run.history;
-    let is_valid_until_restart = |verdict: &Verdict| match verdict {
-        Verdict::Invalid(witness) => exam_part_at(history, witness.at).is_some_and(ExamPart::restarts),
-        Verdict::Valid | Verdict::Unknown(_) => true,
-    };
-    let (verdict, mut verdicts) = (checked.report.verdict(), checked.report.verdicts.iter());
-    if !checked.pack.runs_binaries() || verdict == VerdictKind::Unknown || !verdicts.all(|it| is_valid_until_restart(&it.1)) {
+    let (verdict, own) = (checked.report.verdict(), violations(checked));
+    let examines_memory = plan.exam().iter().any(|part| !part.restarts());
+    let may_hide = own.iter().all(|it| it.is_after_restart && examines_memory);
+    if !checked.pack.runs_binaries() || verdict == VerdictKind::Unknown || !may_hide {
         return Ok(None);
     }
-    let Some((end, plan)) = choose(plan, history, verdict == VerdictKind::Valid) else {
+    let Some((end, plan)) = choose(plan, &checked.run.history, own.is_empty()) else {
         return Ok(None);
     };
     let checked = run_changed(&plan, &Change::default(), systems)?;
-    let has_failed = checked.report.verdict() == VerdictKind::Invalid;
-    Ok(has_failed.then_some(FailedBranch { end, plan, checked }))
+    let found = violations(&checked);
+    let is_new = |it: &Violation| own.is_empty() || !it.is_after_restart;
+    let has_more = own.iter().all(|it| found.contains(it)) && found.iter().any(is_new);
+    Ok(has_more.then_some(FailedBranch { end, plan, checked }))
+}
+
+#[derive(PartialEq)]
+struct Violation {
+    checker: String,
+    kind: String,
+    /// True if it has shown only after the exam restarted the nodes.
+    is_after_restart: bool,
+}
+
+fn violations(checked: &CheckedRun) -> Vec<Violation> {
+    let all = checked.report.verdicts.iter();
+    Vec::from_iter(all.filter_map(|(checker, verdict)| {
+        let Verdict::Invalid(witness) = verdict else {
+            return None;
+        };
+        let part = exam_part_at(&checked.run.history, witness.at);
+        Some(Violation {
+            checker: checker.to_string(),
+            kind: witness.kind.to_string(),
+            is_after_restart: part.is_some_and(ExamPart::restarts),
+        })
+    }))
 }

@@ -27,7 +27,7 @@ const OF_LIVENESS: [&str; 3] = [
 ];
 
 /// The omitted checks that are impossible while a node is down.
-const NEED_ALL_NODES: [&str; 2] = ["error-level-skipped", QUORUM];
+const NEED_ALL_NODES: [&str; 3] = ["error-level-skipped", "exam/leaders", QUORUM];
 
 /// Returns the omission that `event` marks, if it marks one.
 fn omission_of(event: &str) -> Option<Omission> {

@@ -332,12 +332,11 @@ impl Director {
             with_background(finish, self.note_late_starts(healer, healed)).await;
             forbidden_events::conclude(context, &self.calls);
             let membership = &self.interpreter.membership;
-            let is_ready = !membership
-                .members()
-                .into_iter()
-                .any(|id| membership.is_starting(id));
-            if let Some(exam) = self.open_exam(&driver, is_ready) {
-                exam.close(false).await;
+            let mut unready = membership.members();
+            unready.retain(|id| membership.is_starting(*id));
+            let is_excused = unready.iter().all(|id| context.recorder.is_damaged(*id));
+            if let Some(exam) = self.open_exam(&driver, is_excused) {
+                exam.close(!unready.is_empty()).await;
             }
             return;
         }
@@ -467,10 +466,10 @@ impl Director {
     ) -> Option<Exam<'e>> {
         let context = &self.context;
         context.past().exam.get_or_insert(context.now());
-        if self.survey.is_some() || !has_recovered {
+        if self.survey.is_some() {
             return None;
         }
-        Exam::open(&self.interpreter, driver)
+        Exam::open(&self.interpreter, driver, has_recovered)
     }
 
     /// If a final read has failed, captures the stacks, and records whether nothing can explain that.

@@ -66,7 +66,7 @@ pub(crate) async fn test_error_level(
             && !membership.is_starting(id)
             && !interpreter.damage.was_damaged(id)
     });
-    if !driver.has_recovered() {
+    if !driver.has_recovered() || !context.plan.error_level {
         return;
     } else if !is_whole {
         if is_needed(context, &**pack) {

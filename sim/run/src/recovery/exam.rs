@@ -74,6 +74,19 @@ pub(crate) fn track_leader(context: &RunContext) {
     }
 }
 
+/// Returns whether a service that does not work makes the run invalid.
+fn checks_liveness(context: &RunContext) -> bool {
+    let checkers = &context.plan.checkers;
+    checkers.is_empty() || checkers.iter().any(|name| name == "liveness")
+}
+
+/// Returns the entry that opens the obligation of `part`.
+fn skipped(part: ExamPart, why: &str) -> EntryKind {
+    let name = part.name();
+    let reason = format!("the exam's part `{name}` was not completed, because {why}");
+    Notice::Unchecked(Omission::new(part.claim(), reason, Remedy::Tested)).into()
+}
+
 impl<'r> Exam<'r> {
     fn new(
         interpreter: &'r Interpreter,
@@ -95,18 +108,28 @@ impl<'r> Exam<'r> {
         }
     }
 
-    /// Prepares the exam that closes a run, after the final reads of a service that has recovered.
-    /// Returns `None` if the run has none, or cannot be valid any more.
-    pub(crate) fn open(interpreter: &'r Interpreter, driver: &'r Driver<SimEnv>) -> Option<Self> {
+    /// Prepares the exam that closes a run, after its final reads. Returns `None` if the run has none,
+    /// if it cannot be valid any more, or if its service does not work.
+    pub(crate) fn open(
+        interpreter: &'r Interpreter,
+        driver: &'r Driver<SimEnv>,
+        has_recovered: bool,
+    ) -> Option<Self> {
         let context = &*interpreter.context;
         let is_failed_read = |it: &EntryKind| matches!(it, EntryKind::Event { event, .. } if *event == FINAL_READ_FAILED);
         let parts = context.plan.exam();
         // A rerun that explains the failure of a command has no verdict of its own.
-        if parts.is_empty()
-            || *context.trial() != Trial::default()
-            || failure(context).is_some()
-            || context.recorder.has_recorded(is_failed_read)
-        {
+        let is_rerun = *context.trial() != Trial::default() && !context.trial().reads_late;
+        if parts.is_empty() || is_rerun || failure(context).is_some() {
+            return None;
+        }
+        if !has_recovered || context.recorder.has_recorded(is_failed_read) {
+            if !checks_liveness(context) {
+                let omission = |part| skipped(part, "the service had not recovered");
+                parts
+                    .into_iter()
+                    .for_each(|it| context.record(omission(it)));
+            }
             return None;
         }
         let exam = Exam::new(interpreter, driver, parts, None);
@@ -148,7 +171,7 @@ impl<'r> Exam<'r> {
         let (context, clients) = (&*interpreter.context, &interpreter.clients);
         context.past().exam.get_or_insert(context.now());
         if parts.is_empty() {
-            parts = context.plan.guaranteed_exam();
+            parts = context.plan.exam_of_step();
         }
         parts.sort();
         let driver = clients.driver();
@@ -218,11 +241,7 @@ impl<'r> Exam<'r> {
             Outcome::Taken => ExamMark::Passed(part).into(),
             Outcome::Failed => return,
             Outcome::Needless(why) => ExamMark::Needless(part, why.to_string()).into(),
-            Outcome::Skipped(why) => {
-                let name = part.name();
-                let reason = format!("the exam's part `{name}` was not completed, because {why}");
-                Notice::Unchecked(Omission::new(part.claim(), reason, Remedy::Tested)).into()
-            }
+            Outcome::Skipped(why) => skipped(part, why),
         });
     }
 

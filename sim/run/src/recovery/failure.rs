@@ -1,29 +1,12 @@
 //! Notices a violation while the run is in progress, after which no wait can change its verdict.
 
-use crate::context::RunContext;
+use crate::{context::RunContext, record::review::Failure};
 use squall_history::{Entry, EntryKind, Notice, Observation, Party};
 use squall_judge::{NEVER, NO_PANIC, broken_expectations, program_findings};
 use std::time::Duration;
 
 /// The interval at which a wait looks for a violation.
 pub(crate) const REVIEW: Duration = Duration::from_millis(100);
-
-/// A violation that no later entry can undo.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Failure {
-    /// A node has crashed, or has broken an assertion or an invariant.
-    OfNode,
-    /// An assertion of the scenario has not held.
-    OfScenario,
-}
-
-/// The result of the latest search for a [`Failure`].
-#[derive(Default)]
-pub(crate) struct Review {
-    /// The length of the history at that time.
-    read: usize,
-    found: Option<Failure>,
-}
 
 fn is_sign(entry: &Entry) -> bool {
     match &entry.what {

@@ -5,9 +5,10 @@
 
 use crate::{
     faults::interpreter::Interpreter,
+    record::review::Failure,
     recovery::{
         disk_error_restarts::{nodes_needing_restart, restart},
-        failure::{Failure, REVIEW, failure, may_give_up},
+        failure::{REVIEW, failure, may_give_up},
         load_meter::{LoadMeter, were_clients_congested},
         timeouts,
     },

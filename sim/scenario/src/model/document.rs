@@ -440,6 +440,7 @@ impl Spec {
             within: (!is_omitted).then_some(within),
             overtime: None,
             stable_leader: self.stable_leader,
+            error_level: self.error_level,
         };
         if self.overtime != section.default_overtime(is_plan) {
             section.overtime = Some(self.overtime);

@@ -36,11 +36,13 @@ impl Spec {
         if self.runs_test() || self.resend.is_some() {
             return vec![];
         }
-        let mut parts = self.guaranteed_exam();
-        if let Some(stated) = &self.profile.exam {
-            parts.retain(|part| stated.contains(part));
-        }
-        parts
+        self.guaranteed_exam(self.profile.exam.as_deref())
+    }
+
+    /// Returns the parts of a step that names none. A built-in system limits its own only for their cost.
+    pub fn exam_of_step(&self) -> Vec<ExamPart> {
+        let file = self.profile.binary.as_ref();
+        self.guaranteed_exam(file.and_then(|file| file.exam.as_deref()))
     }
 
     /// Returns whether a run with faults would end with a power loss.
@@ -49,8 +51,8 @@ impl Spec {
         parts.contains(&ExamPart::PowerLoss)
     }
 
-    /// Returns the parts that demand nothing beyond what the system guarantees.
-    pub fn guaranteed_exam(&self) -> Vec<ExamPart> {
+    /// Returns the parts that demand nothing beyond what the system guarantees, if they are `allowed`.
+    fn guaranteed_exam(&self, allowed: Option<&[ExamPart]>) -> Vec<ExamPart> {
         let profile = &*self.profile;
         let supports = |kind: &str| profile.unsupported_faults.iter().all(|it| it.0 != kind);
         let is_cluster = self.cluster.nodes.0 != [1];
@@ -64,7 +66,9 @@ impl Spec {
             ExamPart::Restart => may_restart,
             ExamPart::PowerLoss => may_restart && supports("disk-lose-unsynced"),
         };
-        ExamPart::ALL.into_iter().filter(is_guaranteed).collect()
+        let is_allowed = |part: &ExamPart| allowed.is_none_or(|all| all.contains(part));
+        let all = ExamPart::ALL.into_iter();
+        all.filter(is_guaranteed).filter(is_allowed).collect()
     }
 
     /// Returns the parts of the closing exam that restart the nodes, as faults that follow all others.

@@ -62,6 +62,9 @@ arguments! {
         /// whether leadership must settle within that time. Set it to false for a service that
         /// rotates its leader by design
         stable_leader: bool = true,
+        /// whether errors must return to their level without faults. That test writes, and so may
+        /// replace a damaged file before the exam reads it
+        error_level: bool = true,
     }
 }
 

@@ -309,6 +309,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node, check_swarm: Swarm
             document.liveness.default_overtime(is_plan)
         }),
         stable_leader: document.liveness.stable_leader,
+        error_level: document.liveness.error_level,
         exam: document.exam.map(|parts| parts.0),
         available: document.available,
         quorum_writes: document.quorum_writes,

@@ -338,6 +338,8 @@ impl Spec {
             liveness: _,
             overtime: _,
             stable_leader: _,
+            // A run reports if it cannot make this test.
+            error_level: _,
             // A run reports each part that it cannot take.
             exam: _,
             // These describe the file, or result from planning.

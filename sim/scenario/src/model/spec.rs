@@ -96,6 +96,8 @@ pub struct Spec {
     pub(crate) overtime: Duration,
     /// Whether leadership must settle after the faults end.
     pub stable_leader: bool,
+    /// Whether errors must return to their level without faults.
+    pub error_level: bool,
     /// The value of the key `exam`. See [`Spec::exam`].
     pub(crate) exam: Option<Vec<ExamPart>>,
     /// The limit on the length of outages, if any.

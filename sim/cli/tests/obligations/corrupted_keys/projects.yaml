@@ -61,6 +61,7 @@ system:
   volumes: { /data/copy: { from: templates } }
   nodes: { front: { count: 1 }, back: { clients: false } }
   membership: { role: back, add: { run: ['true'] } }
+  exam: [quorum]
   protocol: http
   http:
     set: { add: 'PUT /add/{key}/{value}', read: 'GET /get/{key}' }

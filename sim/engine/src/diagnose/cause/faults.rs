@@ -632,6 +632,9 @@ impl Reduction {
                 let need = if *need == STOP { "graceful stop" } else { need };
                 text += &format!(", in place of the planned {}", need.replace('-', " "));
             }
+            if let Some(part) = ExamPart::of_fault(&fired.id) {
+                text += &format!(", in the exam's part `{}`", part.name());
+            }
             if own_restarts::is_stand_in(&fired.id) {
                 text += ", in place of Squall's own restart";
             }
@@ -644,8 +647,8 @@ impl Reduction {
                 is_certain,
             });
         }
-        let is_of_exam = |id: &str| ExamPart::ALL.iter().any(|part| part.fault().id == id);
-        let is_gone = |id: &&String| self.run.fault(id).is_none() && !is_of_exam(id);
+        let is_gone =
+            |id: &&String| self.run.fault(id).is_none() && ExamPart::of_fault(id).is_none();
         cause.harmless = self.original.iter().filter(is_gone).cloned().collect();
         cause.has_shortest_schedule = self.has_shortest_schedule;
         let has_kill = cause.faults.iter().any(|fault| fault.need == KILL);

@@ -12,7 +12,7 @@ use crate::{
     violation::Target,
 };
 use squall_collections::Collect;
-use squall_history::SimTime;
+use squall_history::{ExamPart, SimTime};
 use squall_judge::SymptomKind;
 use squall_report::{Cause, Place, RunFinding, RunResult, Severity};
 use squall_run::Trial;
@@ -73,8 +73,20 @@ fn rerun_for_severity(
     finding: &RunFinding,
     cause: &mut Cause,
 ) -> Result<(), Halt> {
-    let ends = match (symptom_of(finding), finding.at_s) {
-        // The exam has no other client, and nothing follows its reads.
+    let ending_at = |end| Trial {
+        load_ends: Some(end),
+        ..Trial::default()
+    };
+    let trials = match (symptom_of(finding), finding.at_s) {
+        (Some(SymptomKind::StaleOrLost | SymptomKind::LostWrite | SymptomKind::UndoneWrite), _)
+            if finding.exam.is_some_and(ExamPart::restarts) =>
+        {
+            vec![Trial {
+                reads_late: true,
+                ..Trial::default()
+            }]
+        }
+        // A rerun that ends its load has no exam.
         _ if finding.exam.is_some() => return Ok(()),
         (Some(SymptomKind::StaleOrLost), Some(at_s)) => {
             // Other clients may overwrite the key between the last fault and the read.
@@ -82,18 +94,19 @@ fn rerun_for_severity(
             let run = bench.observe(plan.clone())?;
             let faults = run.fired.iter().map(|fault| SimTime(fault.at_ns));
             let fault = faults.filter(|at| *at < read).max();
-            Vec::from_iter(fault.into_iter().chain([read]).map(|at| at + MARGIN))
+            Vec::from_iter(
+                fault
+                    .into_iter()
+                    .chain([read])
+                    .map(|at| ending_at(at + MARGIN)),
+            )
         }
         (Some(SymptomKind::LostWrite | SymptomKind::UndoneWrite), _) => {
-            vec![SimTime(0) + plan.duration]
+            vec![ending_at(SimTime(0) + plan.duration)]
         }
         _ => return Ok(()),
     };
-    for end in ends {
-        let trial = Trial {
-            load_ends: Some(end),
-            ..Trial::default()
-        };
+    for trial in trials {
         let rerun = Experiment {
             plan: plan.clone(),
             change: Change::default().with_trial(trial),

@@ -133,6 +133,14 @@ impl From<Entry> for KnownFailure {
         known.witnesses = entry.witness.into_strings();
         known.faults = entry.fault.into_strings();
         known.events = entry.event.into_strings();
+        // Releases up to 9fb6c684 had another event for a wait that a crash has ended.
+        let (events, current) = (
+            &mut known.events,
+            squall_judge::WAIT_ENDED.name().to_string(),
+        );
+        if events.iter().any(|name| name == "overtime-ended") && !events.contains(&current) {
+            events.push(current);
+        }
         known.is_exact = entry.exact == Some(true);
         known.with = entry.with.into_strings();
         known.severity = entry.severity.and_then(|name| Severity::named(&name.0));

@@ -8,6 +8,9 @@ use std::time::Duration;
 /// The interval at which a waiting node tests its conditions.
 const POLL: Duration = Duration::from_millis(20);
 
+/// The longest wait when all nodes start together. A formed cluster may need this node to become healthy.
+const JOINT_WAIT_MAX: Duration = Duration::from_secs(30);
+
 /// Waits for the dependencies of `kind`. A condition stays met, so a restart does not wait, unless
 /// all nodes start together.
 pub(crate) async fn await_dependencies(kind: &NodeKind, topology: &Topology, own: &Lifecycle) {
@@ -28,8 +31,10 @@ pub(crate) async fn await_dependencies(kind: &NodeKind, topology: &Topology, own
         let name = kind.role.as_deref().unwrap_or_default();
         let message = format!("the role `{name}` is waiting for `{role}` to {goal}");
         own.set_starting(move || message.clone());
-        while !nodes.iter().all(is_met) {
+        let mut waited = Duration::ZERO;
+        while !nodes.iter().all(is_met) && !(own.starts_with_all() && waited >= JOINT_WAIT_MAX) {
             SimEnv::sleep(POLL).await;
+            waited += POLL;
         }
     }
 }

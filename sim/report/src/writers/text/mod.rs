@@ -84,7 +84,6 @@ fn stall_lines(report: &RunReport, history: &[Entry]) -> String {
     lines.collect()
 }
 
-/// Returns the lines that state what the result rests on.
 /// Names the parts of the exam that ran, and each one that has exposed a violation.
 fn exam_lines(report: &RunReport, history: &[Entry]) -> String {
     let Some(parts) = crate::basis::describe_exam(history) else {
@@ -106,6 +105,7 @@ fn exam_lines(report: &RunReport, history: &[Entry]) -> String {
     out
 }
 
+/// Returns the lines that state what the result rests on.
 fn remark_lines(report: &RunReport, history: &[Entry]) -> String {
     let mut out = String::new();
     for it in Basis::remarks_on(&RunResult::of(report, history)) {

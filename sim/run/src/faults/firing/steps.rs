@@ -11,7 +11,8 @@ use super::{Faults, assertions::LAST_STEP_MARGIN};
 use crate::{
     context::RunContext,
     faults::agenda::Action,
-    recovery::failure::{Failure, failure, may_give_up},
+    record::review::Failure,
+    recovery::failure::{failure, may_give_up},
 };
 use squall_effect::Party;
 use squall_history::{
@@ -146,7 +147,9 @@ impl Faults<'_> {
         let context = &self.interpreter.context;
         // The remaining waits could neither test an assertion nor change the verdict.
         let has_failed = || may_give_up(context) && failure(context) == Some(Failure::OfScenario);
-        if self.steps.has_timed_out && self.assertions.is_void() && has_failed() {
+        let mut later = self.steps.all.iter().skip(self.steps.current);
+        let is_idle = self.assertions.is_void() || later.all(|it| it.expectations().is_empty());
+        if self.steps.has_timed_out && is_idle && has_failed() {
             self.steps.stage = Stage::Abandoned;
             return context.extend_faults(Duration::ZERO);
         }

@@ -199,6 +199,8 @@ pub(super) struct Ring {
     pub(super) candidates: Vec<NodeId>,
     /// The number that may be cut off, which is 0 unless all are present.
     pub(super) spare: usize,
+    /// True if some could be cut off, were others not absent.
+    pub(super) lacks_nodes: bool,
     pub(super) leader: NodeId,
 }
 
@@ -216,6 +218,7 @@ impl Ring {
             all: peers.all,
             candidates: peers.followers,
             spare: if is_whole { peers.spare } else { 0 },
+            lacks_nodes: !is_whole && peers.spare > 0,
             leader,
         })
     }

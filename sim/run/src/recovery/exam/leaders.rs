@@ -14,12 +14,16 @@ use crate::thresholds::{CATCH_UP_AFTER_TRIAL, READS_PER_LEADER};
 use squall_collections::DynSort;
 use squall_effect::{Admin, Effect};
 use squall_history::{EntryKind, ExamMark, ExamPart, Loss, NodeId, Op};
-use squall_scenario::{Heal, Sticky};
+use squall_scenario::Sticky;
 use std::{cmp::Reverse, collections::BTreeMap, time::Duration};
 
 const PART: ExamPart = ExamPart::Leaders;
 
 const NO_READS: Outcome = Outcome::Skipped("a new leader served no read");
+
+const STALLED: Outcome = Outcome::Skipped(
+    "no write succeeded within `liveness.within` of a cut. If that is usual, state `failover`",
+);
 
 /// Returns the nodes to cut off while `target` follows, so that it alone is up to date afterwards.
 fn rivals(ring: &Ring, target: NodeId) -> Vec<NodeId> {
@@ -73,13 +77,37 @@ impl<'r> Exam<'r> {
         let outcome = match self.transfer_to_each(&mut ring, &mut waiting).await {
             Some(outcome) => outcome,
             None if ring.spare > 0 => self.elect_each(ring, waiting).await,
-            None if waiting.len() < ring.candidates.len() && plan.liveness.heal != Heal::Quorum => {
+            None if ring.lacks_nodes => Outcome::Skipped("a member was down or damaged"),
+            None if self.can_transfer() && !waiting.is_empty() => {
                 Outcome::Skipped("a transfer of the leadership failed")
             }
             None => return Outcome::Needless("the cluster tolerates no further loss"),
         };
+        if matches!(outcome, Outcome::Taken) && self.parts.last() == Some(&PART) {
+            return self.read_all().await;
+        }
         self.mark_stage(ExamMark::Read);
         outcome
+    }
+
+    /// Repeats the final reads, which some checkers need to judge the responses before them.
+    async fn read_all(&mut self) -> Outcome {
+        if self.step.is_some() || !self.has_client() || self.context.plan.loss_run().is_some() {
+            return Outcome::Taken;
+        }
+        let reads = self.reads(self.context.now() + self.context.plan.liveness.within);
+        self.mark_stage(ExamMark::Reading);
+        if self.new_client(&[]).read_back(reads).await.is_some() {
+            return NO_READS;
+        }
+        self.mark_stage(ExamMark::Read);
+        Outcome::Taken
+    }
+
+    fn can_transfer(&self) -> bool {
+        let profile = self.context.plan.profile();
+        let mut unsupported = profile.unsupported_faults.iter();
+        profile.capabilities.admin && unsupported.all(|it| it.0 != "transfer-leader")
     }
 
     /// Returns `None` if some of the `waiting` nodes remain, and must be elected.
@@ -88,10 +116,8 @@ impl<'r> Exam<'r> {
         ring: &mut Ring,
         waiting: &mut Vec<NodeId>,
     ) -> Option<Outcome> {
-        let (context, profile) = (self.context, self.context.plan.profile());
-        let is_supported = (profile.unsupported_faults.iter()).all(|it| it.0 != "transfer-leader");
-        if !(profile.capabilities.admin && is_supported) || self.is_control() || waiting.is_empty()
-        {
+        let context = self.context;
+        if !self.can_transfer() || self.is_control() || waiting.is_empty() {
             return None;
         }
         let mut client = self.new_client(&[]);
@@ -138,7 +164,7 @@ impl<'r> Exam<'r> {
                     return Outcome::Skipped(NO_WRITES);
                 }
                 if may_be_stale && !self.survives(&loss(&ring, &stale), &mut client).await {
-                    return Outcome::Taken;
+                    return STALLED;
                 }
             }
             // A follower may learn of a write only after its client has.
@@ -146,7 +172,7 @@ impl<'r> Exam<'r> {
             stale = deposed(&ring, target, &stale);
             let mut client = self.new_client(&stale);
             if !self.survives(&loss(&ring, &stale), &mut client).await {
-                return Outcome::Taken;
+                return STALLED;
             }
             let Some(winner) = self.leader_besides(&stale) else {
                 return Outcome::Skipped("no other node reported that it leads");
@@ -173,15 +199,20 @@ impl<'r> Exam<'r> {
         has_survived && !self.has_served_rerun()
     }
 
-    /// Reads the latest writes, from `leader` if clients may choose it. Returns false if a read kept failing.
+    /// Reads the latest writes, from `leader` if clients may choose it. If every read changes something,
+    /// it writes instead. Returns false if that kept failing.
     async fn read_through(&self, leader: NodeId, client: &mut ExamClient<'_>) -> bool {
         let (context, plan) = (self.context, &self.context.plan);
         let is_contact = self.interpreter.membership.contacts().contains_key(&leader);
         let node = (is_contact && plan.client_options.sticky.is_none()).then_some(leader);
         let deadline = context.now() + plan.liveness.within;
-        for read in self.latest_reads(READS_PER_LEADER) {
-            let mut node = node;
-            while !client.perform(read.clone(), node.take()).await {
+        let reads = self.latest_reads(READS_PER_LEADER);
+        if reads.is_empty() && !client.write_by(deadline).await {
+            return false;
+        }
+        let while_leading = || node.filter(|_| context.recorder.leader() == Some(leader));
+        for read in reads {
+            while !client.perform(read.clone(), while_leading()).await {
                 if context.now() >= deadline {
                     return false;
                 }
@@ -225,6 +256,7 @@ mod tests {
                     all: all.clone(),
                     candidates: all[1..].to_vec(),
                     spare: size as usize / 2,
+                    lacks_nodes: false,
                     leader: all[0],
                 };
                 let stale = rivals(&ring, target);

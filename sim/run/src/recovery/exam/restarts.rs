@@ -7,11 +7,13 @@
 //! The reads precede the write, which could replace what was lost. Commands are not repeated, because
 //! their failure would not show whether the service or the test is at fault.
 
-use super::{Exam, Outcome, client::ExamClient};
+use super::{Exam, Outcome, checks_liveness, client::ExamClient, trials::NO_WRITES};
 use crate::{
     clients::read_back::ReadBack,
     recovery::timeouts,
-    thresholds::{CONTROL_OVERTIME_MIN, EXAM_DOWNTIME, READS_PER_RESTART},
+    thresholds::{
+        CONTROL_OVERTIME_MIN, EXAM_DOWNTIME, PAUSE_BEFORE_READING_BACK, READS_PER_RESTART,
+    },
 };
 use squall_effect::{Effect, PowerLoss};
 use squall_history::{ExamMark, ExamPart, NodeId, Op, Setback, SimTime};
@@ -46,14 +48,24 @@ impl<'r> Exam<'r> {
         let wait = usual + plan.overtime().max(CONTROL_OVERTIME_MIN);
         let deadline = context.now() + wait;
         self.await_readiness(context.now() + usual).await;
+        if context.trial().reads_late {
+            context.sleep(PAUSE_BEFORE_READING_BACK).await;
+        }
         let mut client = self.new_client(&[]);
-        let Some(setback) = self.await_return(part, &mut client, can_write, deadline).await else {
+        let Some(setback) = self
+            .await_return(part, &mut client, can_write, deadline)
+            .await
+        else {
             self.client = Some(client);
-            return Outcome::Taken;
+            return if can_write || self.writes.is_empty() {
+                Outcome::Taken
+            } else {
+                Outcome::Skipped(NO_WRITES)
+            };
         };
         context.note_stuck();
         self.note(ExamMark::Stuck(part, setback, wait.as_nanos() as u64).into());
-        if plan.checkers.is_empty() || plan.checkers.iter().any(|name| name == "liveness") {
+        if checks_liveness(context) {
             Outcome::Failed
         } else {
             Outcome::Skipped("the service did not return")
@@ -107,7 +119,7 @@ impl<'r> Exam<'r> {
         (!unready.is_empty()).then_some(Setback::NotRejoined(unready))
     }
 
-    fn reads(&self, deadline: SimTime) -> ReadBack {
+    pub(super) fn reads(&self, deadline: SimTime) -> ReadBack {
         let plan = &self.context.plan;
         self.driver.begin_round();
         let mut reads = self.driver.final_read_plan(timeouts::slack(plan));
