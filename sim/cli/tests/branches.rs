@@ -121,7 +121,8 @@ fn a_restart_of_an_unready_node_does_not_hide_it() {
     let project = Project::new();
     let script = "echo >>boots; sync boots; while [ $(wc -l <boots) = 2 ]; do sleep 1; done; \
         echo ready; exec sleep 9999";
-    let action = "actions: { unseal: { run: [sh, -c, 'echo >>boots'] } }";
+    let action = "actions: { unseal: { run: [sh, -c, 'echo >>boots'] } }
+checks: { up: { run: ['true'] } }";
     project.write(
         "system.yaml",
         &format!("format: 1\nname: r\nbinary: sh\nargs: [-c, '{script}']\nready: ready\n{action}"),
@@ -140,7 +141,8 @@ fn a_restart_of_an_unready_node_does_not_hide_it() {
         ),
     ] {
         let faults = format!("faults: [{}, {later}]", kill("1s"));
-        let keys = "cluster: { nodes: 3 }\nliveness: { overtime: 1s }\n";
+        // The exam's own restart would be the second boot of the other nodes.
+        let keys = "cluster: { nodes: 3 }\nliveness: { overtime: 1s }\nexam: [quorum]\n";
         project.scenario(7, &[keys, &faults]);
         let output = crate::support::squall(
             project.path(),

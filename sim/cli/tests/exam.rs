@@ -104,7 +104,7 @@ fn a_branch_reads_a_disk_before_a_checkpoint_repairs_it() {
 duration: 12s
 workloads: [register: { clients: 1, keys: 1, think: 60ms }]
 faults:
-  - { at: 2500ms, disk: { io-error: { target: { follower: 1 }, operations: [write], once: true, for: 200ms } } }";
+  - { at: 1700ms, disk: { io-error: { target: { follower: 1 }, operations: [write], once: true, for: 200ms } } }";
     let project = project(&[load]);
     project.expect(RUN, 0, &[]);
     let found = [
@@ -169,7 +169,11 @@ fn a_forbidden_event_counts_unless_every_exam_has_it() {
     project.expect(&run, 1, &["`restart` exposed never/"]);
     write_scenario(
         &project,
-        &[CLUSTER, RETURN, "never: [{ event: opened, after: 500ms }]"],
+        &[
+            CLUSTER,
+            RETURN,
+            "duration: 9s\nnever: [{ event: opened, after: 500ms }]",
+        ],
     );
     project.expect(RUN, 0, &[]);
 }
@@ -224,7 +228,8 @@ fn a_known_failure_of_a_power_loss_covers_that_of_the_exam() {
 fn a_node_starts_although_its_dependency_needs_it_to_become_healthy() {
     let project = Project::new();
     let joined = "until : </dev/tcp/10.0.0.2/80; do sleep 1; done";
-    let seed = format!("[ ! -e formed ] || {joined}; : >formed; sync; echo ready; exec sleep 9999");
+    let seed =
+        format!("[ ! -e formed ] || {joined}; echo >formed; sync; echo ready; exec sleep 9999");
     let system = format!(
         "format: 1\nname: r\nnodes:
   seed: {{ count: 1, binary: bash, args: [-c, '{seed}'], ready: ready }}

@@ -53,7 +53,7 @@ fn a_known_stale_read_without_a_place_covers_no_lost_write_and_no_other_scenario
     project.system("args: [early]");
     project.write("squall.toml", "format = 1\nsystem = 'system.yaml'\n");
     let keys = "cluster: { nodes: 1 }\nworkloads: [register: { clients: 1, keys: 1, think: 50ms }]\n\
-        faults: [{ at: 500ms, kill: { target: n1, restart_after: 50ms } }]";
+        faults: [{ at: 500ms, kill: { target: n1, restart_after: 50ms } }]\nexam: []";
     project.scenario(3, &[keys]);
     mark(&project, ids(&sweep(&project, "s.yaml --count 3"))[0]);
     assert_known(&sweep(&project, "s.yaml --seeds 100..106"));

@@ -124,7 +124,10 @@ fn a_journal_aborts_only_if_the_system_supports_the_consequences() {
         "unsupported_faults: [disk-lose-unsynced]",
     ] {
         let nodes = "nodes: { a: { count: 1, args: [syncs] } }";
-        project.write("system.yaml", &format!("{SYSTEM}{nodes}\n{key}\n"));
+        project.write(
+            "system.yaml",
+            &format!("{SYSTEM}{VOLATILE}{nodes}\n{key}\n"),
+        );
         let output = project.expect(RUN, 0, &[]);
         assert!(!output.contains("node-restarted"), "{key}: {output}");
     }

@@ -40,7 +40,7 @@ impl Project {
             http: { register: { read: 'GET /{key}', write: { method: PUT, path: '/{key}={value}', \
             body: '' } } }\n\
             nodes: { a: { count: 1 }, b: { count: 1, clients: false, ports: { client: 80 } } }";
-        self.write("system.yaml", &format!("{start}\n{VOLATILE}{keys}\n"));
+        self.write("system.yaml", &format!("{start}\n{keys}\n{VOLATILE}"));
     }
 
     fn scenario(&self, keys: &str) {

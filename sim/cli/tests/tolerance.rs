@@ -76,7 +76,7 @@ fn a_later_restart_does_not_hide_a_follower_that_was_left_out() {
         ("correct", partition, &restart("n1"), ""),
     ] {
         configure(&project, behavior, 3, "", "");
-        let keys = format!("faults: [{first}, {second}]");
+        let keys = format!("faults: [{first}, {second}]\nexam: [quorum]");
         project.scenario(14, &["cluster: { nodes: 3 }\n", LOAD, &keys]);
         let (code, parts) = match violation {
             "" => (0, vec![]),

@@ -128,8 +128,8 @@ fn saved_runs_replay_with_their_digests() {
         // shifts the times by nanoseconds.
         let arguments = Vec::from_iter(replay.split_whitespace());
         let warnings = text(&squall(dir.path(), &arguments).stderr);
-        // A run with faults now ends with an exam.
-        if run.faults == "{}" && (saved.is_none() || !warnings.contains("\n  cpu: ")) {
+        // The other runs now end with an exam, or sooner after their violation.
+        if saved.is_some() && !warnings.contains("\n  cpu: ") {
             assert_eq!(replayed["digest"], file("run.json")["digest"], "{replay}");
         }
     }

@@ -98,6 +98,7 @@ system:
   setup: [{ on: n1, until: ['true'], timeout: 1s }]
   checks: { sound: { on: front, run: ['true'] } }
   actions: { tidy: { on: front, run: ['true'] } }
+  exam: [quorum]
   guarantees: { graceful_restarts: [back] }
   upgrade: { binary: ./register }
   nodes:
@@ -133,6 +134,7 @@ system:
   ready: listening
   nodes: { front: { count: 1 }, back: { count: 2, clients: false, tolerates: 0 } }
   actions: { tidy: { run: ['true'] } }
+  exam: [quorum]
   protocol: http
   http: { register: { read: 'GET /get/{key}', write: 'PUT /put/{key}/{value}' } }
 scenario:
@@ -162,6 +164,7 @@ system:
   params: { size: [small] }
   args: ['{param.size}']
   actions: { tidy: { run: ['true'] } }
+  exam: [quorum]
   protocol: http
   http: { register: { read: 'GET /get/{key}', write: 'PUT /put/{key}/{value}' } }
 scenario:
