@@ -136,6 +136,7 @@ fn a_run_ends_soon_after_a_missed_requirement() {
   - { end: first, after: 500ms, partition: { isolate: { follower: 2 } } }
   - { after: 5ms, send: { op: write, through: leader } }
   - { require: write-acknowledged, timeout: 3s }
+  - { when: leader-elected, timeout: 2s }
   - { when: leader-elected, timeout: 60s }
 ";
     let project = project(&[CLUSTER, RETURN, needed]);

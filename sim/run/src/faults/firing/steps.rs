@@ -147,9 +147,7 @@ impl Faults<'_> {
         let context = &self.interpreter.context;
         // The remaining waits could neither test an assertion nor change the verdict.
         let has_failed = || may_give_up(context) && failure(context) == Some(Failure::OfScenario);
-        let mut later = self.steps.all.iter().skip(self.steps.current);
-        let is_idle = self.assertions.is_void() || later.all(|it| it.expectations().is_empty());
-        if self.steps.has_timed_out && is_idle && has_failed() {
+        if self.steps.has_timed_out && self.assertions.is_void() && has_failed() {
             self.steps.stage = Stage::Abandoned;
             return context.extend_faults(Duration::ZERO);
         }
