@@ -1,11 +1,12 @@
 //! Checks a history that ends with an exam, one [stage](ExamStage) after the other.
 
-use crate::{Checker, Sink, Verdict, Witness, no_panic, replicas_equal};
+use crate::{Checker, PRECONDITION, Sink, Verdict, Witness, no_panic, replicas_equal};
 use squall_history::{Entry, ExamMark, ExamStage, Setback, View, exam_mark};
 
 /// The histories that one checker examines.
 enum Scope {
-    /// Only the first stage, because the exam breaks its premises, as an outage does for `available`.
+    /// Only the first stage, because the exam breaks its premises, as an outage does for `available`,
+    /// and a repeated `cas` for the test of the client.
     First,
     /// The whole history, because it does not depend on the final reads.
     Whole,
@@ -16,7 +17,7 @@ enum Scope {
 fn scope(checker: &Checker) -> Scope {
     if [no_panic::CHECKER.name, replicas_equal::CHECKER.name].contains(&checker.name) {
         Scope::Whole
-    } else if checker.client_side {
+    } else if checker.client_side && checker.name != PRECONDITION {
         Scope::Each
     } else {
         Scope::First
@@ -118,7 +119,7 @@ mod tests {
     use squall_history::{ClientId, EntryKind, ExamPart, OpId, SimTime, Untyped};
 
     /// Returns the verdict of a checker that rejects any history whose last operation is `bad`.
-    fn verdict(client_side: bool, bad: u64) -> Verdict {
+    fn verdict(name: &'static str, client_side: bool, bad: u64) -> Verdict {
         let invoke = |op| EntryKind::Invoke {
             client: ClientId(1),
             op: OpId(op),
@@ -136,7 +137,7 @@ mod tests {
         };
         let history = Vec::from_iter(kinds.into_iter().zip(0..).map(entry));
         let checker = Checker {
-            name: "last",
+            name,
             about: "",
             client_side,
             prefix: false,
@@ -157,11 +158,15 @@ mod tests {
     #[test]
     fn a_later_round_of_reads_hides_no_earlier_one() {
         for (bad, expected) in [(1, "invalid"), (2, "invalid"), (3, "invalid"), (4, "valid")] {
-            assert_eq!(verdict(true, bad).as_str(), expected, "{bad}");
+            assert_eq!(verdict("last", true, bad).as_str(), expected, "{bad}");
         }
-        assert_eq!(
-            [1, 2].map(|bad| verdict(false, bad).as_str()),
-            ["invalid", "valid"]
-        );
+    }
+
+    #[test]
+    fn the_exam_counts_neither_for_the_nodes_limits_nor_for_the_test_of_the_client() {
+        for (name, client_side) in [("last", false), (PRECONDITION, true)] {
+            let verdicts = [1, 2].map(|bad| verdict(name, client_side, bad).as_str());
+            assert_eq!(verdicts, ["invalid", "valid"], "{name}");
+        }
     }
 }
