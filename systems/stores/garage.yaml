@@ -1,6 +1,6 @@
 format: 1
 name: garage
-about: Three Garage nodes that each keep a copy of every object, and sync every write.
+about: Three Garage nodes that each keep a copy of every object, with their options for syncing on.
 nodes: { server: { count: 3 } }
 binary: garage
 args: [server]
@@ -22,4 +22,5 @@ setup:
   - { run: [sh, -c, "garage key import --yes -n test GK0123456789abcdef01234567 $GARAGE_RPC_SECRET && garage key allow --create-bucket test"] }
   - { run: [sleep, "60"], timeout: 2m } # Garage saves the addresses of its peers once a minute.
 failover: 10s
+exam: [quorum, leaders, restart] # Garage never syncs the last commit of LMDB, so a power loss can undo a write.
 protocol: { s3: { access_key: GK0123456789abcdef01234567, secret_key: 0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef, conditional_writes: false } }
