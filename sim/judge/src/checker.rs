@@ -3,6 +3,12 @@
 use crate::Verdict;
 use squall_history::View;
 
+/// The name of an optional service-specific checker that tests whether the clients work at all.
+///
+/// If its verdict is `unknown`, the history is no reliable evidence about the service. Violations
+/// that other checkers find, except `no-panic`, then become `unknown` too.
+pub const PRECONDITION: &str = "client-setup";
+
 /// A function that returns whether a checker has anything to check in a history.
 pub type AppliesFn = dyn Fn(&View<'_>) -> bool + Sync;
 

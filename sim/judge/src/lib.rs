@@ -82,7 +82,7 @@ mod verdict;
 
 pub use anomaly_names::common_name;
 pub use available::CLIENTS_IDLE;
-pub use checker::{AppliesFn, CheckFn, Checker};
+pub use checker::{AppliesFn, CheckFn, Checker, PRECONDITION};
 pub use early_faults::{EARLY_FAULTS_ALLOWED, EarlyFaults, check_fault_times, find_early_faults};
 pub use empty_run::{CONVERGENCE, EARLY_FAULTS, EMPTY_RUN, FAULTS_UNNOTICED, check_empty_run};
 pub use exam::histories_for;
@@ -104,9 +104,7 @@ pub use quorum::{
     QUORUM_INTERVAL, QuorumPeriod, Quorums,
 };
 pub use readiness::{NEVER_READY, NEVER_RESPONDED, NOT_PROBED, NOT_REJOINED};
-pub use registry::{
-    GENERIC_CHECKERS, PRECONDITION, all_checkers, check_all, check_each, violations_so_far,
-};
+pub use registry::{GENERIC_CHECKERS, all_checkers, check_all, check_each, violations_so_far};
 pub use results::{CheckResults, check_history};
 pub use scans::{acknowledged_writes, error_level};
 pub use sink::Sink;

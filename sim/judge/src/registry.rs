@@ -1,8 +1,8 @@
 //! Lists the service-independent checkers, and runs them together with those of a service.
 
 use crate::{
-    Checker, Verdict, Witness, available, exam, liveness, never, no_panic, prompt, quorum_writes,
-    replicas_equal,
+    Checker, PRECONDITION, Verdict, Witness, available, exam, liveness, never, no_panic, prompt,
+    quorum_writes, replicas_equal,
 };
 use squall_history::View;
 
@@ -16,12 +16,6 @@ pub static GENERIC_CHECKERS: &[Checker] = &[
     never::CHECKER,
     no_panic::CHECKER,
 ];
-
-/// The name of an optional service-specific checker that tests whether the clients work at all.
-///
-/// If its verdict is `unknown`, the history is no reliable evidence about the service. Violations
-/// that other checkers find, except `no-panic`, then become `unknown` too.
-pub const PRECONDITION: &str = "client-setup";
 
 /// Runs `checker`, and withdraws a violation if the [`PRECONDITION`] among `own` does not hold.
 fn run_checker(checker: &Checker, view: &View<'_>, own: &[Checker]) -> Verdict {

@@ -5,7 +5,6 @@ use super::{
     SEVENTH, documents, json, read, stdout, stored,
     whole::{assert_history_is_read_whole, yaml},
 };
-use crate::support::{squall, text};
 use serde_json::Value;
 
 struct SavedRun {
@@ -98,7 +97,7 @@ fn plans_and_histories_are_read_whole() {
 
 #[test]
 #[ignore = "replays five runs"]
-fn saved_runs_replay_with_their_digests() {
+fn saved_runs_replay_with_their_results() {
     let dir = stored(SEVENTH);
     for run in &RUNS {
         let file = |name: &str| -> Value {
@@ -124,13 +123,8 @@ fn saved_runs_replay_with_their_digests() {
         };
         let saved = resent(&format!("{}/history.jsonl", run.dir));
         assert_eq!(resent("new.jsonl"), saved, "{replay}");
-        // The commands of a pair or a cut start the host's shell, whose calls depend on the CPU. That
-        // shifts the times by nanoseconds.
-        let arguments = Vec::from_iter(replay.split_whitespace());
-        let warnings = text(&squall(dir.path(), &arguments).stderr);
-        // The other runs now end with an exam, or sooner after their violation.
-        if saved.is_some() && !warnings.contains("\n  cpu: ") {
-            assert_eq!(replayed["digest"], file("run.json")["digest"], "{replay}");
-        }
+        // A digest is promised only for one build.
+        let again = json(&dir, &replay, run.exit_code);
+        assert_eq!(again["digest"], replayed["digest"], "{replay}");
     }
 }

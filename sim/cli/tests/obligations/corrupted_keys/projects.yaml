@@ -6,6 +6,7 @@ system:
   binary: ./register
   ports: { client: 80 }
   leadership: { leader: leading, candidate: standing }
+  exam: [quorum]
   protocol: http
   http:
     setup: [PUT /hello]
