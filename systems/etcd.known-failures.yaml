@@ -98,3 +98,9 @@ known_failures:
     fault: disk-bitflip
     link: docs/findings/etcd-swarm/undetected-bit-flip.yaml
     until: 2027-12-31
+  - about: A failed commit, a restart and a power loss leave a database that does not open.
+    fingerprint: no-panic/panic
+    witness: but self identifies as 0
+    fault: disk-io-error
+    link: docs/findings/etcd-swarm/failed-commit.yaml
+    until: 2027-12-31
