@@ -211,10 +211,12 @@ fn full_every_run_of_a_swarm_of_commands_tests_a_loss() {
     configure_command(&project, "correct", "during");
     assert!(!project.expect(RUN, 0, &[]).contains("unchecked"));
     configure_command(&project, "left-out", "singleton");
-    let keys = "allow_early_faults: true\nallow_untested: [faults]\n";
-    project.scenario(3, &[load, PARTITION, keys]);
-    let line = "\nunchecked   the exam's part `quorum` was not completed, because no write";
-    project.expect(RUN, 0, &[line]);
+    let reason = "the exam's part `quorum` was not completed, because no write";
+    for (accepted, code) in [("faults", 4), ("faults, exam/quorum", 0)] {
+        let keys = format!("allow_early_faults: true\nallow_untested: [{accepted}]\n");
+        project.scenario(3, &[load, PARTITION, &keys]);
+        project.expect(RUN, code, &[reason]);
+    }
 }
 
 #[test]
