@@ -212,10 +212,13 @@ fn full_every_run_of_a_swarm_of_commands_tests_a_loss() {
     assert!(!project.expect(RUN, 0, &[]).contains("unchecked"));
     configure_command(&project, "left-out", "singleton");
     let reason = "the exam's part `quorum` was not completed, because no write";
-    for (accepted, code) in [("faults", 4), ("faults, exam/quorum", 0)] {
+    for (accepted, code, part) in [
+        ("faults", 4, reason),
+        ("faults, exam/quorum", 0, "quorum (not completed)"),
+    ] {
         let keys = format!("allow_early_faults: true\nallow_untested: [{accepted}]\n");
         project.scenario(3, &[load, PARTITION, &keys]);
-        project.expect(RUN, code, &[reason]);
+        project.expect(RUN, code, &[part]);
     }
 }
 
