@@ -18,3 +18,5 @@ faults:
   - at: 3300ms
     kill: { target: all, restart_after: 500ms }
 expect: { violation: replicas-equal, within_seeds: 50 }
+# A power loss in the exam would fail for another reason.
+exam: [quorum]

@@ -15,3 +15,5 @@ faults:
   - every: 2s..4s
     partition: { groups: [[n4, n5], [n1, n2, n3]], for: 1500ms..2500ms }
 expect: { violation: linearizable, within_seeds: 50 }
+# A power loss in the exam would fail for another reason.
+exam: [quorum]
