@@ -8,7 +8,7 @@ use super::{
     claims::{Claim, ClaimResult},
 };
 use squall_history::{
-    Omission, Remedy,
+    ExamPart, Omission, Remedy,
     claims::{
         FAULTS, HEALTH_SKIPPED, REFUSED, SKIPPED, TOLERANCE, UNSEEN_RESTARTS,
         UNSEEN_RESTARTS_UNTESTED,
@@ -102,13 +102,18 @@ impl RunResult {
     }
 
     /// Makes each omission of the run an obligation of its sweep, unless the scenario has no use for that
-    /// check: it has no faults or no `liveness`, or it `leaves_nodes_down`.
+    /// check: it has no faults or no `liveness`, or it `leaves_nodes_down`. A run with a violation owes no
+    /// check that needs a working service, or else marking that violation as known could give no pass.
     pub fn require_omissions(&mut self, leaves_nodes_down: bool) {
         let after_faults = Some(Remedy::RunThatTests(FAULTS.to_string()));
         let has_faults = self.has_tested(FAULTS);
         let checks_liveness = self.checkers.contains_key("liveness");
+        let has_failed = self.violations().next().is_some();
         for (name, claim) in &mut self.claims {
+            let needs_service = NEED_ALL_NODES.contains(&name.as_str())
+                || ExamPart::ALL.iter().any(|part| part.claim() == *name);
             let is_irrelevant = (claim.remedy == after_faults && !has_faults)
+                || (needs_service && has_failed && !claim.is_lasting())
                 || (OF_LIVENESS.contains(&name.as_str()) && !checks_liveness)
                 || (NEED_ALL_NODES.contains(&name.as_str()) && leaves_nodes_down);
             claim.is_required |= claim.remedy.is_some() && !is_irrelevant;
@@ -200,6 +205,19 @@ mod tests {
     }
 
     #[test]
+    fn a_run_with_a_violation_owes_no_exam() {
+        use squall_judge::Verdict;
+        let behind = Verdict::invalid("behind", squall_history::SimTime(1), String::new());
+        for (verdict, expected) in [(Verdict::Valid, true), (behind, false)] {
+            let mut result = RunResult::of_verdicts("s", "0", &[("liveness", verdict)], &[]);
+            let name = ExamPart::Restart.claim();
+            result.omit(Omission::new(&name, "a node was behind", Remedy::Tested));
+            result.require_omissions(false);
+            assert_eq!(result.claims[&name].is_required, expected);
+        }
+    }
+
+    #[test]
     fn a_required_omission_is_read_back_unchanged() {
         let mut result = valid_run(&[UNSEEN_RESTARTS_UNTESTED], "liveness");
         result.note_gap(UNSEEN_RESTARTS, "no test passed across it".to_string());
@@ -210,7 +228,7 @@ mod tests {
 
     #[test]
     fn each_omitted_check_can_be_accepted_by_its_name() {
-        let parts = squall_history::ExamPart::ALL.map(|part| part.claim());
+        let parts = ExamPart::ALL.map(|part| part.claim());
         assert!(
             parts
                 .iter()
