@@ -65,7 +65,7 @@ impl ExamPart {
         format!("{}/{}", ExamPart::KIND, self.name())
     }
 
-    /// Returns the fault that stands for this part of a closing exam, such as `exam-restart`.
+    /// Returns the fault that represents this part of a closing exam, such as `exam-restart`.
     pub fn fault(self) -> FaultRef {
         FaultRef {
             id: format!("{}-{}", ExamPart::KIND, self.name()),
@@ -106,7 +106,7 @@ pub enum ExamMark {
     Read,
     /// The service has missed the deadline of a part, which was this many nanoseconds away.
     Stuck(ExamPart, Setback, u64),
-    /// The service has served throughout a part. The checkers judge its responses.
+    /// The service has served throughout a part. The checkers examine its responses.
     Passed(ExamPart),
     /// The closing exam is over.
     Closed,

@@ -5,7 +5,7 @@ use squall_history::View;
 
 /// The name of an optional service-specific checker that tests whether the clients work at all.
 ///
-/// If its verdict is `unknown`, the history is no reliable evidence about the service. Violations
+/// If its verdict is `unknown`, the history is not reliable evidence about the service. Violations
 /// that other checkers find, except `no-panic`, then become `unknown` too.
 pub const PRECONDITION: &str = "client-setup";
 

@@ -1,4 +1,4 @@
-//! What a run knows about its own verdict while it is in progress.
+//! The violation that a run has found so far, while it is in progress.
 
 /// A violation that no later entry can undo.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -4,7 +4,7 @@
 //! each follower is needed │ each node leads │ all nodes restart │ all nodes lose power
 //! ```
 //!
-//! It applies ordinary effects, and its one client records ordinary operations, so the checkers judge
+//! It applies ordinary effects, and its one client records ordinary operations, so the checkers see
 //! the responses. It ends as soon as the run has failed. An exam with only the first part reads
 //! nothing, and so records only its trials.
 

@@ -90,7 +90,7 @@ impl<'r> Exam<'r> {
         outcome
     }
 
-    /// Repeats the final reads, which some checkers need to judge the responses before them.
+    /// Repeats the final reads, which some checkers need to check the responses before them.
     async fn read_all(&mut self) -> Outcome {
         if self.step.is_some() || !self.has_client() || self.context.plan.loss_run().is_some() {
             return Outcome::Taken;

@@ -43,7 +43,7 @@ impl<'r> Exam<'r> {
         let mut client = self.client.take().unwrap_or_else(|| self.new_client(&[]));
         let can_write = !client.runs_commands() && client.prepare(true).await;
         self.restart(part, &nodes).await;
-        // A deadline for the end of one fault says nothing about a start of the whole system.
+        // A deadline for the end of one fault does not apply to a start of the whole system.
         let usual = plan.liveness.within + timeouts::slack(plan);
         let wait = usual + plan.overtime().max(CONTROL_OVERTIME_MIN);
         let deadline = context.now() + wait;
